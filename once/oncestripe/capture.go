@@ -20,10 +20,12 @@ type CaptureParams struct {
 	Extra         Params            // such as application_fee_amount or transfer_data[amount]
 }
 
-// Capture captures an authorization. It also succeeds if the same amount has already been captured elsewhere, so make
-// OnCommit idempotent per PaymentIntent. If the authorization has ended in another way, such as by expiring, Capture
-// returns an error that wraps a [*Failure]. It also returns the PaymentIntent, if it has read the PaymentIntent in its
-// final status.
+// Capture captures an authorization. It also succeeds if someone else, such as another operation, has already captured
+// the same amount. Two operations can therefore succeed for one capture, so make sure that your OnCommit changes apply
+// only once per PaymentIntent.
+//
+// If the authorization has ended in another way, such as by expiring, the error wraps a [*Failure]. The PaymentIntent
+// is returned with that error, unless the Failure comes from Stripe's refusal of the capture request itself.
 //
 // Stripe captures or cancels a PaymentIntent at most once, whatever the idempotency key, and the PaymentIntent shows
 // which happened. Capture and Void read it first, so they recover from a crash or a restore at any later time.

@@ -42,9 +42,11 @@ type Payment struct {
 	// Set Customer or Since, so that the payment can be found after its idempotency keys have expired. Since is the
 	// earliest time at which any attempt could have run, such as an invoice's issue date.
 	//
-	// Without Since, Customer must be the same in every attempt. With Since, an attempt whose Customer differs from the
-	// first attempt's is stuck as ReasonCustomerMismatch. If the customer can change, as when a guest signs up, set
-	// Since and leave Customer empty.
+	// Customer must be the same in every attempt. If the customer can change, as when a guest signs up, set Since and
+	// leave Customer empty.
+	//
+	// Setting both fields guards against a Customer that changes by mistake: an attempt that finds the payment open or
+	// paid under another customer is stuck as ReasonCustomerMismatch. Without Since, the change may go unnoticed.
 	Customer string
 	Since    time.Time
 
@@ -109,9 +111,10 @@ func (c *Client) runAttempt(ctx context.Context, op *once.Op, p Payment) (Charge
 		return ChargeDetails{}, err
 	}
 	if op.CancelRequested && op.Age() < 0 && !p.history.SingleAttempt {
-		// The attempt was abandoned before its RunAt, so it has sent nothing and can simply end. With SingleAttempt it
-		// goes on instead, to create and cancel a PaymentIntent. If a restore revives the operation, that PaymentIntent
-		// shows that it has ended.
+		// The attempt was abandoned before its RunAt, so it has sent nothing and can simply end.
+		//
+		// A SingleAttempt payment does not take this shortcut, but creates and cancels a PaymentIntent. If a restore
+		// erases the Abandon, the canceled PaymentIntent tells the next run not to charge (see endedBy).
 		return ChargeDetails{NextGeneration: p.history.Generation}, Decide(op, failureAbandoned)
 	}
 	account := stripe.StringValue(c.requests.account)
@@ -137,8 +140,9 @@ func (c *Client) runAttempt(ctx context.Context, op *once.Op, p Payment) (Charge
 	if f, failed := err.(*Failure); failed && !a.canceled {
 		err = a.failUnlessPaid(ctx, f)
 	}
-	// If the handler now called Charge with another card, it would get this failure from the checkpoint, and the card
-	// would never be tried. markSettled makes such a call an error.
+	// An operation can try only one card. If the handler reacted to this failure by calling Charge with a second card,
+	// that call would return the first card's failure from the checkpoint. After markSettled, checkFirstCall refuses
+	// the second call instead.
 	if _, failed := err.(*Failure); failed {
 		err = cmp.Or(markSettled(ctx, op, "attempt", "", p.Amount), err)
 	}
@@ -149,8 +153,10 @@ func (c *Client) runAttempt(ctx context.Context, op *once.Op, p Payment) (Charge
 }
 
 // nextGeneration returns the generation at which the payment's next attempt may begin, given this attempt's error.
-// After a success, that is the paid PaymentIntent's own generation, so that the next attempt finds it and does not
-// charge again. The next attempt may skip a paid PaymentIntent only if it is fully refunded or disputed.
+//
+// After a success, it returns the paid PaymentIntent's generation, so that the next attempt finds that PaymentIntent
+// and does not charge again. The exception is a PaymentIntent that is fully refunded or disputed: its money has gone
+// back, so the next attempt may begin after it and collect the payment again.
 func (a *attempt) nextGeneration(err error) int {
 	if err != nil {
 		return a.saved.Generation
@@ -172,7 +178,7 @@ type attempt struct {
 	retrieved bool                  // see ChargeDetails
 	created   string                // the PaymentIntent that this lease has created, if any
 	canceled  bool                  // this lease has canceled the current PaymentIntent to end the attempt
-	failing   bool                  // the attempt will try no card, so it must not replace another attempt
+	failing   bool                  // the attempt has failed or has no card, so it gives way to others; see retire
 
 	seenCanceled map[string]bool // the other PaymentIntents that this lease has found canceled
 	neededPass   int64           // see awaitScan
@@ -195,7 +201,10 @@ type checkpoint struct {
 
 const (
 	maxGenerationsPerLease = 25
-	maxSteps               = 10 // rounds of attempt.pay; ample unless a restore has erased a high SpentKeys
+	// maxSteps limits the loop in attempt.pay, which normally needs only a few rounds. It needs more if a restore has
+	// reset checkpoint.SpentKeys, because each used-up confirm key then costs a round. A later run continues from
+	// there.
+	maxSteps = 10
 )
 
 // run pays the current generation's PaymentIntent, and moves to the next generation whenever Stripe shows that the
@@ -222,9 +231,10 @@ func (a *attempt) run(ctx context.Context) error {
 	return errNoProgress
 }
 
-// mustStartOver reports whether the PaymentIntent was canceled before the attempt's card was tried, so that the card
-// needs the next generation. Either this attempt has canceled it on finding a rival (see hasRival), or another attempt
-// came across it just after its creation and canceled it as a duplicate.
+// mustStartOver reports whether the attempt needs a new PaymentIntent, because the current PaymentIntent was canceled
+// before the card was tried. That happens in two ways:
+//   - This attempt has found a rival (see hasRival), and has canceled its own PaymentIntent.
+//   - Another attempt has found the PaymentIntent that this run had just created, and has canceled it as a duplicate.
 func (a *attempt) mustStartOver() bool {
 	byAnother := a.intent.ID == a.created && a.intent.LastPaymentError == nil && a.saved.Failure == nil &&
 		a.intent.CancellationReason == stripe.PaymentIntentCancellationReasonDuplicate
@@ -313,8 +323,9 @@ func (a *attempt) outcome() error {
 // checkpointed PaymentIntent.
 func (a *attempt) confirm(ctx context.Context) error {
 	isNew, err := a.op.Adapter().RecordStep()
-	// attempt.create normally records the step. It has not done so if the PaymentIntent was created by an abandoned
-	// run, or by version 0.3.0.
+	// Before money can move, the checkpoint must say that this step may have been sent. attempt.create has normally
+	// saved that record. The record is missing if an abandoned run, or version 0.3.0 of this library, created the
+	// PaymentIntent.
 	if isNew {
 		err = a.op.Save(ctx)
 	}

@@ -61,7 +61,8 @@ func (a *attempt) failureOf(e *Error) *Failure {
 		class == classInvalid && e.Code != "parameter_unknown" && a.payment.ConfirmParams.has(e.Param):
 		f.Code = cmp.Or(e.Code, string(ReasonRequestRejected))
 	case class == classInvalid && a.op.Reason == ReasonRequestRejected:
-		f.Code = string(ReasonRequestRejected) // rejected again after an operator's retry
+		// The first rejection made the operation stuck. An operator's retry has been rejected too, so give up.
+		f.Code = string(ReasonRequestRejected)
 	default:
 		return nil
 	}
@@ -72,7 +73,8 @@ func (a *attempt) failureOf(e *Error) *Failure {
 // a.intent has a new state or the attempt has a new idempotency key for confirming.
 func (a *attempt) recoverConfirm(ctx context.Context, cause error) error {
 	if needsRetrieve(cause) {
-		// An earlier confirm decides the outcome. After a restore, it may even have used another card.
+		// An earlier request has used this key or changed the PaymentIntent, so read what it has done. That request may
+		// even have paid with another card, in an attempt that a restore has erased.
 		if err := a.refresh(ctx, a.intent.ID); err != nil {
 			return err
 		}
@@ -114,8 +116,9 @@ func (p Payment) enteredCardCaused(e *Error) bool {
 	if saved || e.class() != classInvalid || e.Code == "parameter_unknown" {
 		return false
 	}
-	// The parameters listed here come from us. Any other parameter is the card's ID, or comes with the card, as a
-	// token's shipping address does.
+	// e.Param names the parameter that Stripe has refused. The card is not to blame if Stripe names none, or one that
+	// the library or the service supplies. Anything else counts as the customer's input: the card's ID, or data that a
+	// confirmation token carries, such as a shipping address.
 	return !slices.Contains([]string{"", "id", "intent", "return_url", "off_session", "use_stripe_sdk"}, e.Param)
 }
 

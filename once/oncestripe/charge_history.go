@@ -17,9 +17,12 @@ type History struct {
 	// SingleAttempt means that no other card will be tried, so any failed PaymentIntent of the payment means that this
 	// attempt has failed.
 	SingleAttempt bool
-	// Known lists PaymentIntents of the payment that the caller has seen, for example in a webhook. They are adopted or
-	// canceled like the PaymentIntents that the library finds itself. If Generation is set, a PaymentIntent that
-	// belongs to a finished operation is skipped.
+	// Known lists the IDs of the payment's PaymentIntents that the caller has seen, for example in a webhook. The
+	// attempt treats them like those that it finds itself: a paid one becomes its result, and an unpaid one is
+	// canceled.
+	//
+	// If Generation is set, the caller has already accounted for the earlier attempts. An ID is then ignored if it
+	// belongs to a finished operation.
 	Known []string
 }
 
@@ -28,7 +31,7 @@ type ChargeDetails struct {
 	Object
 
 	Adopted        bool // another attempt confirmed the PaymentIntent; a restore may have erased that attempt
-	Retrieved      bool // the PaymentIntent was read back, not just confirmed, so it may be refunded or disputed
+	Retrieved      bool // Object comes from a read, not from our confirm request, so check it for refunds and disputes
 	NextGeneration int  // see History.Generation
 }
 
@@ -39,9 +42,10 @@ func (r Requests) Charge(ctx context.Context, op *once.Op, p Payment, history Hi
 	return r.client.charge(ctx, op, p)
 }
 
-// In version 0.3.0, the fields of History were fields of Payment, and services have stored Payments as the parameters
-// of operations. Payment embeds history so that its JSON, and therefore their fingerprints, stay the same. A Payment
-// that is decoded from such parameters keeps its history, so that the operation ends as it would have then.
+// These types keep a Payment's JSON as it was in version 0.3.0, when the fields of History were fields of Payment.
+// Services have stored that JSON as the parameters of operations. If the JSON changed, a duplicate of such an operation
+// would be refused for its different fingerprint, and an unfinished operation would lose its history. Payment embeds
+// history so that the fields stay in its JSON.
 //
 // Embedding would also let any caller set payment.Generation. Payment therefore embeds hideHistory too, which has the
 // same field names. Go rejects such an ambiguous selector at compile time.

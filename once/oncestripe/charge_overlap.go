@@ -83,8 +83,8 @@ func (a *attempt) hasRival(ctx context.Context) (bool, error) {
 	}
 	list := a.recorded
 	if a.payment.Customer != "" {
-		// A client with another Config.ScanName records its PaymentIntents under another scope. The customer's list
-		// shows them too.
+		// attempt.recorded sees only what clients with our Config.ScanName have recorded. The customer's list at Stripe
+		// also shows a rival that any other client has created.
 		list = a.listCustomer
 	}
 	ids, err := list(ctx)

@@ -89,7 +89,9 @@ func (a *attempt) checkCustomer(intent *stripe.PaymentIntent) error {
 	case customer == a.payment.Customer, intent.Status == stripe.PaymentIntentStatusCanceled:
 		return nil
 	case a.payment.Customer == "" && slices.Contains(a.payment.history.Known, intent.ID):
-		return nil // a guest's payment can be given a customer later, in Stripe's Dashboard
+		// The caller says that this PaymentIntent belongs to the guest's payment. Its customer is no sign of a mix-up,
+		// because someone may have added the customer later, in Stripe's Dashboard.
+		return nil
 	case a.op.CancelRequested && a.op.ConsentedAt != nil:
 		return failureAbandoned
 	}
@@ -206,8 +208,9 @@ func (a *attempt) resumeReplayed(ctx context.Context, id string) (found bool, _ 
 	if err != nil {
 		return false, err
 	}
-	// On this attempt's first claim, it has no earlier run that we know of. The PaymentIntent then counts as another
-	// attempt's even if nobody holds it, because its creator may not have checkpointed it yet.
+	// Claims == 1 means that this is the attempt's first run, as far as the database knows. The replay then suggests
+	// that another attempt has created the PaymentIntent. held.ByAnother can still be false, because that attempt may
+	// not have checkpointed the PaymentIntent yet.
 	if missed || held.ByAnother || a.op.Claims == 1 || !isUnconfirmed(a.intent) {
 		intent, err := a.retire(ctx, a.intent)
 		if err != nil {

@@ -9,9 +9,10 @@
 // already say whether to retry, wait, decline or ask for an operator, and contain no secrets.
 //
 // Each of these methods is a step, as described for [once.Call]. Once a method may have sent its request, every later
-// run of the handler must call it again. If an operator abandons the operation, the method asks Stripe what has
-// happened and ends the operation accordingly. Void and Refund of one PaymentIntent are the same step, so a handler may
-// choose between them by the PaymentIntent's status.
+// run of the handler must call it again. Void and Refund of one PaymentIntent count as the same step, so a handler may
+// call Void in one run and, if the payment has been captured since, Refund in the next.
+//
+// If an operator abandons the operation, the method asks Stripe what has happened and ends the operation accordingly.
 //
 // Amounts are in the currency's minor unit. The package has been tested only against package stripesim.
 package oncestripe
@@ -70,10 +71,12 @@ var ErrAmountMismatch = errors.New("amount mismatch")
 
 // Config configures a Client. Every field is optional.
 type Config struct {
-	// ScanName is a name of your choice for the API key's account and mode. It is not sent to Stripe. Charges without a
-	// Customer share a scan of that account's PaymentIntents, which starts over if the name changes. The default is
-	// derived from the key, so set it if you rotate keys. Clients of different accounts that share a database must not
-	// have the same name.
+	// ScanName is a name of your choice for the API key's account and mode, such as "main-live". It is not sent to
+	// Stripe. Clients of different accounts that share a database must have different names.
+	//
+	// To find payments that have no Customer, the library scans the account's list of PaymentIntents, and stores its
+	// progress under this name. With a new name, the scan starts over. The default is derived from the API key, so set
+	// ScanName if you rotate keys.
 	ScanName string
 	// URL replaces https://api.stripe.com, for example with a simulator's.
 	URL string
@@ -90,14 +93,17 @@ type Config struct {
 	// the operation's RunAt. Polling continues after that time. The default is 24 hours, which suits cards; a bank
 	// debit can take two weeks.
 	ProcessingTime time.Duration
-	// SyncRate is how many times per second a process calls the handlers of its [Sync] routes, of which half as many
-	// may run at once. Events, RequestSyncTx and SyncAndWait each have this limit to themselves, so a backfill delays
-	// neither of the others. The default is 8; Stripe allows 25 requests per second to each endpoint
-	// (https://docs.stripe.com/rate-limits). That leaves room for three processes with one backlog, so lower it if you
-	// have more, or if a read takes several requests.
+	// SyncRate is how many reads a process may begin per second. A read is one call of a [Sync] route's handler. The
+	// default is 8. The limit applies separately to each source of reads: events, RequestSyncTx and SyncAndWait. A
+	// backlog from one source therefore does not delay the other two.
 	//
-	// Each limit also allows no more reads at once than a quarter of once.Config.Concurrency. With a queue such as
-	// River, give the queue more workers than can be reading at once.
+	// Stripe allows 25 requests per second to each endpoint (https://docs.stripe.com/rate-limits). At the default rate,
+	// three processes that work through one source's backlog send 24. Lower SyncRate if you have more processes, or if
+	// a read takes several requests.
+	//
+	// Each source is also limited in how many reads it runs at once: half of SyncRate or a quarter of
+	// once.Config.Concurrency, whichever is less, but at least one. With a queue such as River, give the queue more
+	// workers than these reads can occupy, so that other operations still run.
 	SyncRate int
 
 	// AllowReadBack lets [Client.ReceiveEvents] accept a new [RouteTo] route, or a new event type of such a route,
@@ -113,8 +119,10 @@ type Config struct {
 	Around func(ctx context.Context, send func() (once.CallInfo, *Error)) *Error
 }
 
-// Client runs payment operations. It is safe for concurrent use, and a process should have one for each API key: when
-// concurrent requests get a 429, it slows down to the rate that Stripe accepts, together with its connected clients.
+// Client runs payment operations. It is safe for concurrent use.
+//
+// Share one Client per API key within a process. When concurrent requests get a 429, the Client slows all of its
+// requests to the rate that Stripe accepts. That includes the requests of clients from [Client.Connected].
 type Client struct {
 	requests Requests
 	config   Config
@@ -128,9 +136,12 @@ type Client struct {
 	connected     *sync.Map // the results of Connected, by account ID; shared by all of those clients
 }
 
-// NoInstallation is the installation of a service that had none in version 0.3.0, and must keep its objects. Such a
-// service's charges adopt any PaymentIntent that has the same payment_id and no installation, even another program's,
-// and its routes take the sessions and invoices of every installation.
+// NoInstallation is the installation to pass to [New] if your service used version 0.3.0 without setting one. Any other
+// value would hide the Stripe objects that the service has already created.
+//
+// It does not separate the service from other programs on the same Stripe account. A charge takes any PaymentIntent for
+// its own if the metadata has the same payment_id and no installation. Routes get the events of every installation's
+// Checkout Sessions and invoices.
 const NoInstallation = "(none)"
 
 // New returns a Client for a secret or restricted API key. config may be nil.
@@ -177,8 +188,10 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 // Sessions. It is empty for [NoInstallation].
 func (c *Client) Installation() string { return c.requests.installation }
 
-// Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError. A charge's Failure is
-// about that attempt only: after a restore, another attempt may have paid.
+// Failure is why an operation has ended without moving money. It is wrapped in a once.FinalError.
+//
+// A Failure from Charge means that this attempt has not paid. It does not prove that the payment is unpaid: an attempt
+// with another card may have paid, and then been erased by a restore.
 type Failure struct {
 	Outcome once.Outcome `json:"outcome"`
 	// Type is the type of the Stripe error that has ended a charge, if any. A decline is a "card_error", or an
@@ -215,8 +228,9 @@ func Decide(op *once.Op, err error) error {
 			return retryLater(op, e)
 		}
 		err := fmt.Errorf("the request was rejected: %w", e)
-		// Add the hint only if an ID was not found, which a named parameter or a 404 shows. Stripe uses the same code
-		// for other problems, such as a customer who has no card.
+		// If Stripe does not know an ID, suggest that the ID belongs to another account. The code "resource_missing"
+		// also covers other problems, such as a customer who has no card. It is about an ID only if the error names a
+		// parameter or is a 404.
 		if e.Code == "resource_missing" && (e.Param != "" || e.Status == http.StatusNotFound) {
 			err = fmt.Errorf("%w; check that the secret and publishable keys belong to the same account and mode, "+
 				"and that any connected account is the payment's", err)
@@ -255,10 +269,13 @@ func retryLater(op *once.Op, e *Error) error {
 		After: store.Backoff(minRetryDelay, maxRetryDelay, op.Errors), Reason: ReasonProviderBusy, Err: e,
 	}
 	switch {
-	case e == errPaced: // the request has already waited, and a longer backoff would leave Stripe's rate limit unused
+	case e == errPaced:
+		// The request has already waited for its turn in the pacer. Retry soon: the pacer limits the rate, and a
+		// growing backoff would leave it with nothing to send.
 		snooze.After, snooze.Reason = store.Backoff(2*time.Second, 2*time.Second, 0), ReasonProviderUnavailable
 	case e.throttled:
-		// Nothing was sent, so the number of tries says nothing about Stripe. Back off by the operation's age instead.
+		// Config.Around has held the request back, as a circuit breaker does. op.Errors counts such runs although they
+		// never reach Stripe, so it is a poor basis for a backoff. Let the delay grow with the operation's age instead.
 		delay := max(e.retryAfter, min(op.Age()/8, maxRetryDelay/3))
 		snooze.After, snooze.Reason = delay+rand.N(2*delay+1), ReasonProviderUnavailable
 	case e.lost || op.OutcomeUnknown:
@@ -317,7 +334,8 @@ func track[T any](
 	return result, err
 }
 
-// needsRetrieve reports whether an error from a write shows that another request got there first.
+// needsRetrieve reports whether a write's outcome can be learned only by retrieving the object. That is so if an
+// earlier request has used the same idempotency key, or if the object's status no longer allows the write.
 func needsRetrieve(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.replayed || e.keyConflict() || e.class() == classUnexpectedState

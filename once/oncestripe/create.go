@@ -268,8 +268,9 @@ func (cr *creation) send(ctx context.Context, call *once.CallInfo) (id string, _
 			return "", &once.SnoozeError{Reason: ReasonProviderBusy, Err: errors.New("replayed: " + e.Error())}
 		}
 	case isFirst && !e.lost && e.Type != "idempotency_error" && e.Status != http.StatusConflict:
-		// The generation's only request has had no effect, so its key is still unused. Remove the SentAt that prepare
-		// has stored, so that a retry after the key window needs no consent.
+		// This was the first request under the key, and it has definitely had no effect, as after a 429. Put back the
+		// state from before prepare stored SentAt. Otherwise a retry after the key window would need an operator's
+		// consent, although there is no effect that it could repeat.
 		cr.op.Adapter().Store(cr.checkpointName(), state)
 	}
 	return "", Decide(cr.op, e)
@@ -315,7 +316,8 @@ func (e *Error) isStoredRefusal() bool {
 func (cr *creation) reread(ctx context.Context, id string) (Object, error) {
 	onlyID := Object{ID: id, JSON: fmt.Appendf(nil, `{"id":%q}`, id)}
 	if cr.op.CancelRequested {
-		return onlyID, nil // an abandoned operation sends no requests outside its steps
+		// The step has already finished, and an abandoned operation may send requests only within a step.
+		return onlyID, nil
 	}
 	object, err := track(ctx, cr.op, func(ctx context.Context) (Object, once.CallInfo, error) {
 		return cr.requests.rawObject(ctx, rawRequest{name: "retrieve", path: cr.Path + "/" + id})

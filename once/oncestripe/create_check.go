@@ -33,9 +33,11 @@ func (cr *creation) checkAmount() error {
 	return nil
 }
 
-// checkListed returns a StuckError if creation.find could not find the object, because a restore could then create it
-// again. It returns the error only the first time. The object's ID is in the checkpoint by then, so an operator's retry
-// goes on with the same object.
+// checkListed returns a StuckError if the object lacks the reference or the ListBy value by which creation.find looks
+// for it. After a restore, the lookup would miss such an object, and Create could make a second one.
+//
+// The error is only a warning, so it is returned once. An operator's retry goes on with the same object, whose ID is
+// already in the checkpoint.
 func (cr *creation) checkListed(object Object) error {
 	_, isDeleted := object.field("deleted")
 	// There is nothing to check if the object is deleted, or if creation.reread has returned only its ID.

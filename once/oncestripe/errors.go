@@ -14,14 +14,17 @@ import (
 type Error struct {
 	Message string
 
-	// The remaining fields are empty unless Stripe returned an error object (https://docs.stripe.com/api/errors).
+	// Status (the HTTP status code) and the exported fields below it are set only if Stripe has responded with an error
+	// object (https://docs.stripe.com/api/errors). After a timeout, for example, they are empty.
 	Status      int
 	Type        string
 	Code        string
 	DeclineCode string
 	Param       string
-	// Executed means that Stripe ran the request and refused it, so that it has had no effect and never will under its
-	// key. Stripe shows that with "Stripe-Should-Retry: false" on a 400 or 402 other than a key conflict.
+	// Executed means that Stripe has processed the request and definitely refused it. The request has had no effect,
+	// and a retry under the same idempotency key gets the same refusal.
+	//
+	// It is set for a 400 or 402 with the header "Stripe-Should-Retry: false", unless Type is "idempotency_error".
 	Executed  bool
 	RequestID string
 
@@ -140,7 +143,9 @@ func Throttled(retryAfter time.Duration, message string) *Error {
 // invalidPaymentMethod reports whether the customer's payment method or token has expired or is already used.
 func (e *Error) invalidPaymentMethod() bool {
 	if e.Code == "resource_missing" {
-		return false // it may belong to another account; see Payment.enteredCardCaused
+		// An unknown ID can be the service's mistake, such as an API key of the wrong account.
+		// Payment.enteredCardCaused decides whether it counts as a decline.
+		return false
 	}
 	if e.Code == "" && e.Param == "" {
 		// Stripe sends no code with "The provided PaymentMethod was previously used …".

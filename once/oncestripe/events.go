@@ -88,7 +88,7 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 	}
 	ev := &Events{
 		client: c, ops: ops, db: dbOf(ops), schema: store.Schema(ops.Config().Schema),
-		// Unlike the scan's scope, this depends on neither the API key nor ScanName, so that cursors outlive them.
+		// The scope leaves out the API key and Config.ScanName, so that changing either does not lose the cursors.
 		scope: c.Installation() + "/" + stripe.StringValue(c.requests.account), routes: slices.Clone(routes),
 	}
 	if len(routes) == 0 {
@@ -106,8 +106,9 @@ func (c *Client) ReceiveEvents(ctx context.Context, ops *once.Client, routes ...
 
 // start checks the routes' start times, and then stores the cursors that are missing.
 //
-// All checks must come first. A cursor that is stored too far in the future stays there, even after the start time is
-// corrected. And if a refused startup left a cursor behind, the next startup would find it and accept the route.
+// No cursor is stored until every route has passed, because a stored cursor outlasts a failed startup. A cursor from a
+// mistaken start time in the future would stay there after the mistake was corrected. And checkReadBack accepts any
+// route that has its cursors, so a refused route would pass at the next startup.
 func (ev *Events) start(ctx context.Context) error {
 	var now time.Time
 	if err := ev.db.QueryRow(ctx, `SELECT clock_timestamp()`).Scan(&now); err != nil {
@@ -189,9 +190,10 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 			if c.eventType != e.Type {
 				continue
 			}
-			// A restore may have erased the work of an earlier event about the same object. The fetch has yet to reach
-			// that event, so it is no older than the route's earliest cursor. Dating the work from that cursor keeps
-			// its idempotency keys from looking newer than they are.
+			// This may not be the first event about its object. An earlier event's work may have sent requests, and
+			// then been erased by a restore. If the new work's RunAt were this event's time, its idempotency keys would
+			// look newer than they are. The restore has also rewound the cursors to before the erased event, so the
+			// route's earliest cursor is a safe RunAt.
 			if err := ev.recordEvent(ctx, tx, c.route, e, earliest(cursors, c.route.Name, e.Created)); err != nil {
 				return err
 			}
@@ -277,8 +279,9 @@ func (c *Client) owns(e event) bool {
 
 	ours := c.Installation()
 	for _, h := range []holder{object.holder, object.Subscription, object.Parent.Subscription} {
-		// A service with NoInstallation may use the metadata key "installation" for a purpose of its own. For such a
-		// service, the key counts only on objects that this library has created.
+		// counts says whether the metadata key "installation" really names an installation. A service with
+		// NoInstallation may use that key for something else. For such a service, we trust the key only on objects that
+		// this library has created, which have a reference or a generation.
 		counts := ours != "" || h.Metadata[MetadataReference] != "" || h.Metadata[MetadataGeneration] != ""
 		if theirs := h.Metadata[MetadataInstallation]; counts && theirs != "" && theirs != ours {
 			return false

@@ -51,8 +51,9 @@ func (c cursor) holdRecord() record {
 	return record{Route: c.route.Name, HeldAt: c.readTo, Since: c.since()}
 }
 
-// earliest returns the position of a route's earliest cursor, or t if t is earlier. A cursor in the future counts as
-// being at the present.
+// earliest returns the earliest of t, the positions of the route's cursors, and the time at which they were loaded.
+// Callers use the result as the RunAt of an event's work. Including the time of loading keeps that RunAt out of the
+// future, where it would delay the work.
 func earliest(cursors []cursor, route string, t time.Time) time.Time {
 	for _, c := range cursors {
 		if c.route.Name == route {
@@ -139,9 +140,9 @@ func (ev *Events) checkCursors(ctx context.Context) ([]cursor, error) {
 
 // hold stores the report for a held cursor, and returns the cursor.
 //
-// If an operator has already ended that report, they have agreed to skip events, so hold moves the cursor to the
-// route's start time instead. It goes no further than the start time that the report showed. If a release has set an
-// even later time since then, the remaining gap gets a new report.
+// An operator who ends the report agrees to skip the events up to the start time that it shows. If the report has
+// ended, hold therefore moves the cursor to that time, or to the route's current start time if that is earlier. If the
+// current start time is later, the cursor is still held, and gets a new report.
 func (ev *Events) hold(ctx context.Context, tx pgx.Tx, c cursor) (cursor, error) {
 	rec := c.holdRecord()
 	op, err := ev.find(ctx, tx, rec)
@@ -170,8 +171,8 @@ func (ev *Events) hold(ctx context.Context, tx pgx.Tx, c cursor) (cursor, error)
 // It returns errCursorMoved unless the stored cursor is still at c.readTo. Without that check, a restore could erase
 // one batch of a fetch, and the next batch would move the cursor past the erased events.
 //
-// If the cursor leaves a position at which it was held, advance also makes the stuck report run again, so that the
-// report ends without an operator.
+// A cursor that was held moves again once its route's start time is corrected, but its heldReport is still stuck.
+// advance makes that report pending, so that runHeld can end it without an operator.
 func (ev *Events) advance(ctx context.Context, tx pgx.Tx, c cursor, to time.Time) error {
 	holdKey, err := ev.records(c.route.Name).Key(c.holdRecord())
 	if err != nil {
@@ -219,8 +220,9 @@ func (ev *Events) catchUp(ctx context.Context, tx pgx.Tx, cursors []cursor) erro
 
 // runStalled is the run of a stalledReport. It succeeds once a fetch has caught up.
 func (ev *Events) runStalled(ctx context.Context, rec record) error {
-	// A release without the cursor's event type must not end the report, because its fetch would leave that cursor
-	// behind. Version 0.3.0 did not store the type.
+	// During a rollout, this process may have no route for the stalled cursor's event type. Its fetch would succeed
+	// without moving that cursor, so return an error and let another process retry. A report from version 0.3.0 has no
+	// Type, and cannot be checked.
 	if rec.Type != "" {
 		if _, err := ev.routeFor(rec.Route, rec.Type); err != nil {
 			return err

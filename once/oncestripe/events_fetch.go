@@ -31,7 +31,7 @@ const (
 	eventOverlap  = 10 * time.Minute // how far cursors stay behind, for clock skew and events that are listed late
 	maxEventTypes = 20               // the most types by which Stripe can filter the list
 	maxListed     = 1000             // the number of events at which a period is split
-	batchSize     = 100              // events in a batch, unless more share its last second
+	batchSize     = 100              // events per transaction; exceeded to keep the events of one second together
 
 	// recordRetention is how long a finished record is kept. It must outlast any duplicate of its event: Stripe keeps
 	// an event for 30 days, and retries a delivery for three days.
@@ -115,12 +115,16 @@ func (f fetchRun) read(ctx context.Context, from int64) error {
 			return err
 		}
 		if !complete {
-			ends[len(ends)-1] = min(until, events[0].Created.Unix()+1) // leave newer events to the next fetch
+			// The period has too many events, so split it. First make it end just after its newest event, so that it
+			// cannot keep growing. Events that Stripe creates from now on are left to the next fetch.
+			ends[len(ends)-1] = min(until, events[0].Created.Unix()+1)
 			split := events[len(events)-1].Created.Unix()
-			// The events that were just listed become a period of their own, so they are listed only once more.
+			// Split at the oldest event that was listed. The newer part is then about small enough to list in full when
+			// its turn comes.
 			ends = append(ends, split)
-			// Going back by maxListed events at a time, we would list all of a long backlog before committing anything,
-			// and the task could time out first. After a few splits, also halve the remaining time.
+			// Each split takes only maxListed events off the period's newer end. With a long backlog, the fetch could
+			// time out before it reached the oldest events and committed any. So after a few splits, also cut the older
+			// part in half.
 			if middle := (from + split) / 2; len(ends) > 4 && middle > from {
 				ends = append(ends, middle)
 			}
@@ -162,11 +166,11 @@ func (f fetchRun) list(ctx context.Context, from, until int64) (events []event, 
 	}
 }
 
-// route commits a period's events in batches, oldest first, so that an operation gets the time of its object's first
-// event.
+// route commits a period's events in batches. It goes oldest first, so that the first event about an object is the one
+// that enqueues the object's operation and sets its RunAt.
 //
-// The events of one second stay in one batch. A cursor counts whole seconds, so a batch within a second would not move
-// it. If a restore erased such a batch, the next batch would not notice.
+// Every batch should move the cursors, because a cursor that has moved back is how the next batch detects a restore.
+// Cursors count whole seconds, so the events of one second stay in one batch.
 func (f fetchRun) route(ctx context.Context, events []event, until int64) error {
 	slices.Reverse(events)
 	for {

@@ -45,12 +45,13 @@ type record struct {
 	Subject  string    `json:"subject,omitzero"`
 	Recorded time.Time `json:"recorded,omitzero"` // the database's clock at the insert, unlike CreatedAt
 
-	// A serviceRequest or a visitorRequest has a Subject and these fields. Version 0.4.0 does not know them, so its
-	// workers leave a request to a newer release.
+	// A serviceRequest or a visitorRequest has a Subject and these fields. A worker of version 0.4.0 cannot decode
+	// these fields, so it postpones the operation, and a worker of a newer release runs it.
 	Request string `json:"request,omitzero"` // a random ID
 	Visitor bool   `json:"visitor,omitzero"`
 
-	// Only 0.3.0 wrote these fields. They remain because an operation with an unknown field would never run.
+	// These fields are unused, but records from version 0.3.0 have them. They must stay, because a worker does not run
+	// an operation whose stored parameters have a field that it does not know.
 	Created string `json:"created,omitzero"`
 	Account string `json:"account,omitzero"`
 
@@ -162,7 +163,7 @@ func (ev *Events) recordEvent(ctx context.Context, tx pgx.Tx, r Route, e event, 
 	switch {
 	case isStuck:
 		return ev.insert(ctx, tx, rec, runAt, stuck)
-	case err != nil && r.custom != nil: // the record's run calls the custom route again
+	case err != nil && r.custom != nil: // the custom route has failed, so enqueue a record whose run tries it again
 		return ev.enqueue(ctx, tx, rec, runAt)
 	case err != nil:
 		return err
@@ -204,20 +205,22 @@ func (r record) stuck(reason once.Reason, format string, args ...any) *once.Stuc
 //   - An operator has ended the record of another event about the same object, and may have done the work by hand.
 //     Enqueuing the operation could repeat the effect.
 //
-// If an operator has just retried rec, the argument retried is the reason for which rec was stuck. If that reason is
-// ReasonConflictingEvent, the operator has seen a conflict and still wants the work, so the second check is skipped.
+// The second case must let an operator go ahead. When a stuck rec runs again, the argument retried is the reason for
+// which it was stuck. ReasonConflictingEvent means that the operator has seen the conflict and chosen Retry, so the
+// second case no longer applies.
 func (ev *Events) enqueueWork(
 	ctx context.Context, tx pgx.Tx, rec record, w work, runAt time.Time, retried once.Reason,
 ) error {
 	// The query reads two things from the route's records about the same object.
 	//
-	// The first is the time of the oldest unfinished record, which limits RunAt. That record's event may have been
-	// routed successfully before a restore. The erased operation has then used the idempotency keys that the new
-	// operation will use, so their age must count from that event.
+	// request.RunAt is runAt, or the RunAt of the oldest unfinished record if that is earlier. That record may once
+	// have enqueued this same operation, before a restore erased it. The operation's idempotency keys would then be as
+	// old as that record, and a later RunAt would make them look newer.
 	//
-	// The second is an event whose record an operator has abandoned, or has resolved as failed or with a result.
+	// ended is the ID of an event whose record an operator has ended, or "". Such a record is abandoned, has an outcome
+	// other than succeeded, or has a result.
 	//
-	// IS TRUE keeps the planner from choosing the index on kind.
+	// IS TRUE keeps PostgreSQL from using the index on kind, which matches far more rows than the index on the subject.
 	var ended string
 	request := *w.operation
 	err := ev.schema.On(tx).QueryRow(ctx, `
@@ -361,8 +364,9 @@ func (ev *Events) run(ctx context.Context, op *once.Op, rec record) (any, error)
 // routeAgain routes an event whose earlier routing has failed. A record does not store its event's payload, so
 // routeAgain first reads the event from Stripe.
 func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error {
-	// This request bypasses Adapter.Track, because a tracked request counts as a possible effect. If an operator
-	// abandoned the record during this run, the run would then be allowed to succeed, and would enqueue the work.
+	// Do not send this read through Adapter.Track. Package once takes a tracked request for an effect that may have
+	// happened, and then lets the run commit even if an operator has abandoned it in the meantime. Here, that commit
+	// would enqueue the work that the operator has called off.
 	request := rawRequest{name: "retrieve", path: "/v1/events/" + url.PathEscape(rec.Event)}
 	object, _, err := ev.client.requests.rawObject(ctx, request)
 	if IsNotFound(err) {

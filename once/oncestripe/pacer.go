@@ -32,7 +32,7 @@ type pacer struct {
 	mu         sync.Mutex
 	nextAt     time.Time   // when the next request may be sent
 	active     int         // requests that are waiting or in flight
-	overlapped time.Time   // when a request last started or ended with several active
+	overlapped time.Time   // the last time at which more than one request was seen to be active
 	accepted   []time.Time // when the last second's responses arrived, apart from 429s
 	slowedAt   time.Time
 	baseRate   float64 // requests per second at slowedAt
@@ -101,7 +101,8 @@ func (p *pacer) reserve() time.Duration {
 	defer p.mu.Unlock()
 	delay := time.Until(p.nextAt)
 	if delay <= 0 {
-		// A timer that fires late must not lower the rate.
+		// Count the next slot from when this slot was due, not from now, or late timers would lower the rate. Make up
+		// for at most one interval, so that an idle period does not allow a burst.
 		p.nextAt = time.Now().Add(max(delay, -interval) + interval)
 	}
 	return delay
@@ -129,17 +130,20 @@ func (p *pacer) record(limited bool) {
 		p.accepted = p.accepted[1:]
 	}
 
-	// For a second after slowing down, responses still belong to requests that were sent at the old rate, so further
-	// 429s do not slow us again. Stripe returns a 429 faster than a success, so the first estimate of the accepted rate
-	// is too low. The successes that arrive in this second raise it.
+	// The first second after slowing down is special, because its responses belong to requests that were sent at the
+	// old rate. Further 429s are therefore ignored. Further successes raise baseRate: Stripe answers more slowly with a
+	// success than with a 429, so they were still in flight when we first counted how many it had accepted.
 	justSlowed := now.Sub(p.slowedAt) < time.Second
 	switch {
 	case !limited:
 		p.accepted = append(p.accepted, now)
-	case now.Sub(p.overlapped) > time.Second: // requests are not concurrent, so the operation's backoff is enough
+	case now.Sub(p.overlapped) > time.Second:
+		// A 429 while requests are sent one at a time needs no pacing. The operation's own backoff is enough.
 	case !justSlowed:
 		if now.Sub(p.slowedAt) >= pacingPeriod && len(p.accepted) > 0 {
-			p.nextAt = p.accepted[0].Add(time.Second) // a burst has used up the limit until then
+			// Pacing is only now beginning, and the last second's requests have used up Stripe's limit. Send nothing
+			// until the oldest of them is a second old.
+			p.nextAt = p.accepted[0].Add(time.Second)
 		}
 		p.slowedAt, p.baseRate, justSlowed = now, minRate, true
 	}

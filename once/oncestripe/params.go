@@ -22,7 +22,8 @@ import (
 // from a later request that reads the object without it.
 type Params map[string]string
 
-// ownedParams are the top-level parameters that a caller may not add to each request.
+// ownedParams lists, for each type of request, the top-level parameters that Params must not contain. The library sets
+// them itself, or they would bypass its protocol. "object" stands for the request of Client.Create.
 var ownedParams = map[string][]string{
 	"create": {
 		"amount", "currency", "customer", "description", "metadata", "payment_method_types", "capture_method",
@@ -100,9 +101,11 @@ func (p Params) addTo(params *stripe.Params) {
 	}
 }
 
-// settled is a checkpoint value which says that a method, such as Refund, has had its final result. If the handler
-// called the method a second time, nothing new would happen, and the first result would pass for the second. A later
-// run must be able to repeat the same call, so the value has the run's fencing token and the call's amount.
+// settled is a checkpoint value which says that a method, such as Refund, has had its final result. It lets
+// checkFirstCall refuse a second call, which would move no money but return the first call's result as if it had.
+//
+// A later run of the handler must still be able to repeat the first call. Such a repeat is recognized by having another
+// fencing token and the same amount.
 type settled struct {
 	Fence  int64 `json:"fence"`
 	Amount int64 `json:"amount"`

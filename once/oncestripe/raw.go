@@ -50,7 +50,9 @@ func (r Requests) sendRaw(ctx context.Context, q rawRequest) (body json.RawMessa
 		return response.LastResponse, nil
 	})
 	if e, ok := errors.AsType[*Error](err); ok && e.Executed && q.key == "" {
-		e.Executed = false // callers take Executed to mean that nothing was created, which a read cannot show
+		// This request is a read, such as the lookup of Create. A handler takes Executed as proof that the object was
+		// not created, and a refused read proves no such thing.
+		e.Executed = false
 	}
 	return body, call, err
 }

@@ -156,8 +156,9 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		return nil, err
 	}
 	if r.op.CancelRequested && consented {
-		// Consent takes the place of takeKey's proof. The refund's own key may have expired or hold a stored error, so
-		// the marker is written under a fresh key.
+		// Abandoning normally needs takeKey to prove that the refund was never sent. Here an operator has vouched that
+		// it cannot take effect, so just write the ended marker. end uses a fresh idempotency key for that, because the
+		// refund's own key may hold a stored error.
 		return nil, r.end(ctx, "")
 	}
 	if r.op.CancelRequested {
@@ -260,8 +261,9 @@ func (r refundRun) sendFailed(ctx context.Context, intent *stripe.PaymentIntent,
 	return r.end(ctx, code)
 }
 
-// abandon ends a refund that has not been sent. If the refund has been sent, abandon sends it again, and acts on the
-// response that Stripe replays.
+// abandon tries to end the refund by taking its idempotency key (see takeKey). If the key is already used, the refund
+// has been sent and cannot be called off. abandon then repeats the request only to learn its outcome, from the response
+// that Stripe replays.
 func (r refundRun) abandon(ctx context.Context, intent *stripe.PaymentIntent) (*stripe.Refund, error) {
 	err := r.takeKey(ctx)
 	if errors.Is(err, errKeyUsed) {

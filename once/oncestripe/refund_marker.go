@@ -21,7 +21,7 @@ import (
 // Until then the refund is in no list, and a crash, a timeout or a restore can erase our knowledge of the response. So
 // a refund's state is kept at Stripe, in a marker in the PaymentIntent's metadata. The marker's value is one of:
 //
-//	<Unix time on Stripe's clock> <operation key>   sent; written before the request, and removable once it is listed
+//	<Unix time on Stripe's clock> <operation key>   sent; written before sending, removable once the refund is listed
 //	ended                                           abandoned; never removed
 //	ended <code>                                    refused; never removed
 
@@ -66,7 +66,7 @@ type markers struct {
 	now   time.Time // Stripe's clock, or the database's if a proxy has dropped the Date header
 	stale []string  // the metadata keys of the stale markers
 	full  bool      // the metadata has no room for another key
-	busy  bool      // another refund is being sent, so its marker should become stale
+	busy  bool      // another refund was sent recently and is not listed yet, so its marker may soon be stale
 }
 
 func (r refundRun) readMarkers(intent *stripe.PaymentIntent, listed []*stripe.Refund) markers {

@@ -14,9 +14,10 @@ import (
 )
 
 // Metadata keys that this package sets. They identify an object after a lost response or a database restore.
-// They are reserved in every request, as are "capture_operation" and the prefix "refund_sent_". If a caller's metadata
-// has a reserved key, other than the payment's own ID or installation, the operation is stuck as
-// once.ReasonInvalidParams before it changes anything at Stripe.
+//
+// Do not use these keys, "capture_operation" or the prefix "refund_sent_" in your own metadata. If you do, the
+// operation is stuck as once.ReasonInvalidParams before it changes anything at Stripe. The exceptions are
+// MetadataInstallation and, in a charge, MetadataPayment: you may set them to the values that the package sets anyway.
 const (
 	MetadataInstallation = "installation"     // see New
 	MetadataPayment      = "payment_id"       // on a PaymentIntent: Payment.ID
@@ -59,18 +60,19 @@ func (c *Client) Requests() Requests {
 	return r
 }
 
-// Send sets the context and the account in params, and calls the function request, which must send one request with
-// those params. name labels the request on the timeline. After a 429, Send first waits up to 30 seconds for the
-// request's turn.
+// Send makes a request of your own with the client's pacing, timeout and error handling. It sets the context and the
+// account in params, and calls the function request, which must send one request with those params. name labels the
+// request on the operation's timeline. After a 429, Send first waits up to 30 seconds for the request's turn.
 //
-// A write must have params.IdempotencyKey, or Send takes it for a read and never reports it as Lost. Send uses that key
-// as it is, whereas the other methods prefix their idempotency key with the installation.
+// A write must have params.IdempotencyKey. Otherwise Send takes it for a read, and does not set CallInfo.Lost when its
+// outcome is unknown. Send uses the key as it is, whereas the other methods prefix theirs with the installation.
 //
 // Config.Timeout and Config.Around apply even if the function uses your own stripe-go client. After a success, the
 // function must return a response that is not nil.
 //
-// To read a page of a list, pass empty params. In the function, copy params.Context and params.StripeAccount to a
-// ListParams that has Single set, and return a response that has only a StatusCode.
+// Lists in stripe-go take ListParams instead of Params. To read a page of a list, pass empty params to Send. In the
+// function, copy params.Context and params.StripeAccount to your ListParams, and set Single so that only one page is
+// requested. Return a response that has only a StatusCode.
 func (r Requests) Send(
 	ctx context.Context, name string, params *stripe.Params, request func() (*stripe.APIResponse, error),
 ) (call once.CallInfo, _ error) {
@@ -127,7 +129,7 @@ func (r Requests) keyed(key string) stripe.Params {
 	return stripe.Params{IdempotencyKey: &key}
 }
 
-// metadata returns the caller's metadata with our own members added.
+// metadata returns a copy of the caller's metadata, with the entries of ours and the installation added.
 func (r Requests) metadata(callers, ours map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, callers)

@@ -101,8 +101,9 @@ func decoding[T any](fn func(T) (work, error)) func(json.RawMessage) (work, erro
 // mode, account or installation. The function must store the event's work itself, in the client's database. The library
 // records only failures: once.MarkStuck makes the event need attention, and any other error is retried.
 //
-// The library keeps a transaction open while handle runs, so handle needs a second connection. If a restore erases what
-// handle has stored, it also ends that transaction, and the fetch does not move past the event.
+// The library keeps a transaction open while handle runs, so handle needs a second connection. The fetch saves its
+// progress in that transaction. A restore that erases handle's writes also breaks or erases the transaction, so the
+// event is fetched again.
 func (Requests) Route(
 	name string, since time.Time, handle func(ctx context.Context, event []byte) error, types ...string,
 ) Route {
@@ -123,8 +124,8 @@ func checkRoutes(routes []Route) error {
 		if r.since.Unix() <= 0 {
 			return fmt.Errorf("the route %q needs a since: a fixed time just after its first rollout", r.Name)
 		}
-		// Sync routes that share a name also share their reads: one read serves the subject's events from all of these
-		// routes. A second handler would never be called.
+		// Sync routes that share a name must have the same handler. Their events share reads, and every read calls the
+		// first route's handler, so a different handler would be silently ignored.
 		handler := reflect.ValueOf(r.sync).Pointer()
 		if other, shared := handlers[r.Name]; shared && other != handler {
 			return fmt.Errorf("the routes named %q have different handlers; pass the same one, or rename one", r.Name)

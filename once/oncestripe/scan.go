@@ -38,7 +38,7 @@ import (
 type scan struct {
 	// Version changes with every write; see scanner.save. It is random, because a restore would reissue a counter.
 	Version string
-	InUse   bool // the account has needed a scan, possibly under an earlier API key
+	InUse   bool // a scan is stored for this account, under any API key or ScanName; see awaitOtherCustomers
 
 	ReadFrom, ReadTo int64     // the creation times that have been read
 	CurrentAt        time.Time // when the latest finished forward pass started, on the database clock
@@ -67,9 +67,11 @@ type indexed struct {
 	Generation int    `json:"generation"`
 }
 
-// While a backlog of charges is running, the overlap alone fills several pages, and every forward pass rereads them. A
-// process therefore rests before its next pass, for restPerPage per extra page and at most maxRest. More charges gather
-// in that time, and share the next pass.
+// restPerPage and maxRest set how long a process pauses between passes: restPerPage for each page of a forward pass
+// after the first, up to maxRest.
+//
+// A backlog of charges creates PaymentIntents so fast that the overlap fills several pages, which every forward pass
+// reads again. The pause saves requests, because all charges that arrive during it share the next pass.
 const restPerPage, maxRest = 500 * time.Millisecond, 4 * time.Second
 
 // scanner advances the scan. Any number of scanners may run at once: if two read the same page, only the first saves
@@ -80,8 +82,11 @@ type scanner struct {
 	db store.DB
 }
 
-// load returns the scan's state. A scope that has no row yet starts from the row with the empty scope, whose position
-// is an hour before the tables were created. The part of a scope after the slash is the connected account.
+// load returns the scan's state. If the scope has no row yet, load returns the initial state, which the migration has
+// stored under the empty scope. That state's position is an hour before the tables were created.
+//
+// InUse is set if any scope with the same connected account has a row. The connected account is the part of a scope
+// after the slash, and is empty for the platform's own account.
 func (s scanner) load(ctx context.Context) (scan, error) {
 	state, err := store.QueryOne[scan](ctx, s.db, `
 		SELECT version::text, scope <> '' OR EXISTS (
@@ -103,8 +108,9 @@ func (s scanner) load(ctx context.Context) (scan, error) {
 // which scanner.started chooses.
 func (s scanner) advance(ctx context.Context, state scan, from int64) error {
 	if state.Pass == nil {
-		// Store the pass before sending its first request. A charge that loads the state and does not see this pass can
-		// then be sure that all of the pass's requests are still to come. attempt.awaitScan relies on that.
+		// Store the pass before sending its first request. attempt.awaitScan needs a pass that reads Stripe only after
+		// the charge has loaded the state, and so waits for pass number PassesStarted+1. If a pass could send a request
+		// before it was counted, that pass might hold a page that is too old.
 		if err := s.save(ctx, state.Version, s.started(state, from), nil); err != nil {
 			return err
 		}

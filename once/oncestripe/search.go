@@ -59,8 +59,9 @@ func (a *attempt) search(ctx context.Context, d depth) ([]string, error) {
 // as a guest or with another customer, and its PaymentIntent is then missing from this customer's list. After the wait,
 // either the scan has recorded that PaymentIntent, or its create key is still alive and causes a key conflict.
 //
-// A service that never sets Payment.Since must keep each payment's customer the same, so it needs no scan and does not
-// wait. A restore can erase scan.InUse, so we also ask whether this process has used the scan.
+// A service that never sets Payment.Since must keep each payment's customer the same, and should not have to pay for a
+// scan. So the wait is skipped unless something shows that the service uses the scan: this payment's Since, scan.InUse,
+// or Client.needsScan. The last is kept in memory, so it survives a restore that erases scan.InUse.
 func (a *attempt) awaitOtherCustomers(ctx context.Context) error {
 	s, needed, hasSince := a.scanner(), goal{maxAge: a.config.KeyWindow}, !a.payment.Since.IsZero()
 	if hasSince && a.isOld() {
@@ -81,17 +82,17 @@ func (a *attempt) awaitOtherCustomers(ctx context.Context) error {
 func (a *attempt) awaitScan(ctx context.Context, d depth) error {
 	s := a.scanner()
 	if d == expiredKeys && !a.isOld() {
-		// The payment looks new, but a restore may have erased an earlier attempt, along with the payment's true age.
-		// That restore has rewound the scan too, so the erased attempt is newer than the scan's last pass. If that pass
-		// began within the key window, every PaymentIntent that it has not seen still has its create key.
+		// The payment looks new, but it may have an old attempt that a restore has erased. A forward pass that began
+		// within the key window covers that case. If the attempt's PaymentIntent was created before the pass, the scan
+		// has recorded it. If it was created later, its create key is still alive, and our create request replays it.
 		return s.await(ctx, goal{maxAge: a.config.KeyWindow})
 	}
 
-	// A recent pass is not enough here: the payment may have been paid after that pass, and a restore may have erased
-	// the fact. Only a pass that starts after this run's claim is sure to follow any restore.
+	// Here we cannot count on a replay, so a recent pass is not enough: an attempt may have paid after that pass, and
+	// been erased by a restore. Wait for a pass that has not started yet, whose number is a.neededPass.
 	//
-	// The run's expiredKeys searches share one such pass. A deeper search needs a new pass, because it must also find
-	// what other attempts have created since the claim.
+	// Later searches in this run can reuse that pass if their depth is expiredKeys. Any other depth needs a new pass,
+	// because it must also find what other attempts have created in the meantime.
 	if a.neededPass == 0 || d != expiredKeys {
 		state, err := s.load(ctx)
 		if err != nil {
@@ -101,8 +102,9 @@ func (a *attempt) awaitScan(ctx context.Context, d depth) error {
 	}
 	since := a.payment.Since
 	if oldest := a.op.UpdatedAt.Add(-maxKeyAge); a.payment.Customer != "" && since.Before(oldest) {
-		// With a customer, we come here only after a key conflict. The key is still alive, so whatever it has created
-		// is no older than maxKeyAge.
+		// A payment with a customer may have no Since, but we need not scan the account's whole history. It gets here
+		// only after a conflict on its create key. Stripe still has that key, so the PaymentIntent that the key has
+		// created is no older than maxKeyAge.
 		since = oldest
 	}
 	return s.await(ctx, goal{pass: a.neededPass, from: scanFrom(since)})
@@ -110,8 +112,9 @@ func (a *attempt) awaitScan(ctx context.Context, d depth) error {
 
 // scanFrom returns how far back the scan must reach for a payment with the given Payment.Since, in Unix seconds.
 //
-// It rounds up, because the position of a new scan is rounded to the nearest second. Otherwise a fraction of a second
-// would decide whether a payment needs a backward pass, and oncetest.Run would see different requests each time.
+// It rounds up to keep tests repeatable. In a test, Since can be in the same second as the creation of the tables, from
+// which a new scan gets its position, rounded to the nearest second. If scanFrom rounded down, such a payment would
+// need a backward pass in some runs and not in others, and oncetest.Run would see different requests.
 func scanFrom(since time.Time) int64 {
 	return max(since.Add(-clockMargin).Unix()+1, 1) // in a goal, 0 means no requirement
 }

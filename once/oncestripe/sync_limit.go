@@ -67,7 +67,7 @@ func waitForLimit(op *once.Op, now time.Time, delay time.Duration) error {
 type readLimiter struct {
 	mu      sync.Mutex
 	running int
-	fullAt  time.Time // when the bucket will be full again; each read moves this time by one interval
+	fullAt  time.Time // when the bucket will be full again; each read adds 1/SyncRate seconds
 	lastDue time.Time // when the latest operation that was turned away will return
 }
 

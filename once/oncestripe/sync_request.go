@@ -14,8 +14,10 @@ import (
 	"once/internal/store"
 )
 
-// A requested sync is an operation of the same kind as the records of its route's events. It commits under the same
-// condition (see Events.sync), and is purged with them.
+// This file lets a service ask for a sync without an event. See "Requested syncs" in once/DESIGN.md.
+//
+// A request is stored like the record of an event, as an operation of the route's kind. Events.sync therefore orders
+// its read with the reads for events, and Events.purge deletes it along with old records.
 
 const requestSource = "sync_request" // labels a request on the timeline
 
@@ -121,14 +123,18 @@ func (ev *Events) SyncAndWait(ctx context.Context, route, subject string) error 
 
 // Limits on the requests of SyncAndWait.
 const (
-	minVisitorGap    = 500 * time.Millisecond // between a subject's first and second request in an hour
-	maxVisitorGap    = 10 * time.Minute
-	maxVisitorErrors = 3               // runs that fail, or are paced after a failure, before a request is canceled
+	minVisitorGap = 500 * time.Millisecond // between a subject's first and second request in an hour
+	maxVisitorGap = 10 * time.Minute
+	// maxVisitorErrors is how many failed runs cancel a request. Once a run has failed, each wait for Config.SyncRate
+	// counts as a failed run too, because waitForLimit repeats the error.
+	maxVisitorErrors = 3
 	maxVisitorAge    = 5 * time.Minute // an older request is canceled, well before it would need attention
 )
 
-// enqueueVisitorRequest returns the key of a request for rec's subject that has not been claimed yet, and the
-// database's clock. If an earlier request is not yet due, it returns that request's key. Otherwise it enqueues rec.
+// enqueueVisitorRequest returns the key of the request for which the visitor should wait, and the database's clock.
+//
+// If the subject has a visitor request that is not yet due, its read is still to come, so this visitor shares it.
+// Otherwise rec is enqueued, with a delay that grows with the number of requests in the last hour.
 func (ev *Events) enqueueVisitorRequest(
 	ctx context.Context, tx pgx.Tx, rec record,
 ) (key once.Key, now time.Time, _ error) {
@@ -141,7 +147,9 @@ func (ev *Events) enqueueVisitorRequest(
 		return key, now, cmp.Or(err, store.ErrLocked)
 	}
 
-	// An operation's created_at is its RunAt. IS TRUE keeps the planner from choosing the index on kind.
+	// Count the subject's visitor requests of the last hour, and find the one that is due last (created_at holds
+	// RunAt). IS TRUE keeps PostgreSQL from using the indexes on kind and created_at instead of the index on the
+	// subject.
 	var earlier int
 	var lastDue time.Time
 	err = ev.schema.On(tx).QueryRow(ctx, `

@@ -26,7 +26,8 @@ func newAPI(secretKey string, c Config) *client.API {
 	return client.New(secretKey, &stripe.Backends{API: backend, Uploads: backend, Connect: backend})
 }
 
-// net/http resends a request with an idempotency key if a reused connection breaks. That is safe, because the key and
+// defaultHTTPClient is used if Config.HTTPClient is nil. It makes one exception to the rule against retries: if a
+// reused connection breaks, net/http resends a request that has an idempotency key. That is safe, because the key and
 // the body are the same.
 var defaultHTTPClient = &http.Client{Transport: &http.Transport{
 	Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
