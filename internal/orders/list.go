@@ -3,12 +3,11 @@ package orders
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/jackc/pgx/v5"
-	"golang.org/x/text/width"
 
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
@@ -24,7 +23,7 @@ type Filter struct {
 	Merchant  string
 	State     State
 	Email     string // in any form that checkout accepts, and in any letter case
-	Text      string // an order number, a public ID or an email address
+	Text      string // an order number, a public ID, an email address, or else the beginning of the buyer's name
 	Condition Condition
 	After     int64 // number of the last order on the previous page
 	Limit     int   // required by List
@@ -57,24 +56,22 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 		where += " AND id < @after"
 	}
 
-	text := strings.TrimSpace(width.Fold.String(f.Text))
-	number, err := strconv.ParseInt(strings.TrimPrefix(text, "#"), 10, 64)
-	switch {
-	case err == nil:
-		where += " AND id = @number"
-	case strings.Contains(text, "@"):
-		where += " AND lower(email) = lower(@text)"
-	case text != "":
-		where += " AND public_id = @text"
+	text := parseSearch(f.Text)
+	if text.condition != "" {
+		where += " AND " + text.condition
 	}
 	return where, pgx.NamedArgs{
-		"merchant": f.Merchant, "state": f.State, "email": StoredEmail(f.Email), "number": number,
-		"text": StoredEmail(text), "ids": f.IDs, "public_ids": f.PublicIDs, "after": f.After, "limit": f.Limit,
+		"merchant": f.Merchant, "state": f.State, "email": StoredEmail(f.Email), "text": text.value,
+		"last_character": string(unicode.MaxRune),
+		"ids":            f.IDs, "public_ids": f.PublicIDs, "after": f.After, "limit": f.Limit,
 	}
 }
 
 func (f Filter) query(columns string) (string, pgx.NamedArgs) {
 	where, args := f.where()
+	if IsNameSearch(f.Text) {
+		return f.nameQuery(columns), args
+	}
 	order := postgres.NewestFirst("orders.id", f.PublicIDs != nil || f.Email != "" || strings.TrimSpace(f.Text) != "")
 	return `SELECT ` + columns + ` FROM orders WHERE ` + where + order + ` LIMIT @limit`, args
 }

@@ -20,6 +20,7 @@ func TestList_UsesIndexes(t *testing.T) {
 	for _, f := range []Filter{
 		{}, {State: Paid}, {State: Placed}, {State: Expired}, {Text: "1042"}, {Text: "ord_x"},
 		{Text: "BUYER42@example.com"}, {Email: "unknown@example.com"}, {State: Expired, Email: "buyer42@example.com"},
+		{Text: "buyer 1"}, {Text: "buyer 4242"}, {Text: "nobody"},
 	} {
 		f.Limit = 51
 		for _, f.Merchant = range []string{"", DefaultMerchant} {
