@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -14,6 +15,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
 func TestDashboardLists_ExportEveryTable(t *testing.T) {
@@ -106,6 +108,24 @@ func TestDashboardLists_SearchAndFilterOperations(t *testing.T) {
 	doc := d.open(link.AttrOr("href", ""))
 	require.Equal(t, "merchant acme prints", doc.Find("#subject").AttrOr("value", ""))
 	require.Equal(t, 1, doc.Find("tbody tr").Length())
+}
+
+func TestDashboardLists_FindANameUntilItIsErased(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	d.exec(`UPDATE orders SET name = 'Deedee Ramone'`) // "deedee" could also be the beginning of a key
+	for _, list := range []string{"orders", "operations"} {
+		doc := d.open("/admin/" + list + "?q=deedee")
+		requireLink(t, doc.Find("#orders"), "/admin/orders/1001")
+		require.Zero(t, doc.Find(".empty").Length(), list)
+	}
+
+	require.NoError(t, postgres.InTx(t.Context(), d.pool, func(tx pgx.Tx) error {
+		return orders.EraseBuyer(t.Context(), tx, []int64{d.order.ID})
+	}))
+	for _, list := range []string{"orders", "operations", "products", "webhooks"} {
+		require.Contains(t, d.open("/admin/"+list+"?q=deedee").Find(".empty").Text(), "Search by", list)
+	}
 }
 
 func TestDashboardLists_TabsOmitHandledEvents(t *testing.T) {

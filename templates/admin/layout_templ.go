@@ -212,7 +212,7 @@ func Layout(shell Shell, title string) templ.Component {
 			return templ_7745c5c3_Err
 		}
 		if shell.SignedIn {
-			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 13, "<form class=\"bar-search\" method=\"get\" action=\"/admin/operations\" role=\"search\"><label class=\"visually-hidden\" for=\"bar-search\">Search operations by order, email, pi_…, key or request ID</label> <input class=\"input\" id=\"bar-search\" name=\"q\" type=\"search\" placeholder=\"Order, email, pi_…, key, req_…\" autocomplete=\"off\" spellcheck=\"false\"></form>")
+			templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 13, "<form class=\"bar-search\" method=\"get\" action=\"/admin/operations\" role=\"search\"><label class=\"visually-hidden\" for=\"bar-search\">Search by order, name, email, pi_…, key or request ID</label> <input class=\"input\" id=\"bar-search\" name=\"q\" type=\"search\" placeholder=\"Order, name, email, ID or key\" autocomplete=\"off\" spellcheck=\"false\"></form>")
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}

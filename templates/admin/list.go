@@ -76,6 +76,7 @@ type FilterField struct {
 	Any         string // label of the empty option; if set, the field is a select
 	Options     []FilterOption
 	Hint        string // placeholder
+	Help        string // what can be searched for; shown if the field has a value and nothing matches
 	More        bool   // collapsed under "More filters"
 	Hidden      bool   // submitted with the form, but not shown
 }

@@ -49,7 +49,7 @@ var (
 
 func (a *Admin) operationsList() listing {
 	return listing{
-		path: "operations", title: "Operations", read: a.readOperations, tabs: a.stateTabs,
+		path: "operations", title: "Operations", read: a.readOperations, extend: a.addOrdersByName, tabs: a.stateTabs,
 		lead: "Charges, refunds, emails and other effects, each with its own idempotency key. " +
 			"Handled Stripe events are hidden by default.",
 	}
@@ -137,10 +137,13 @@ func (a *Admin) listOperations(
 	return ops, next, err
 }
 
+const operationSearchHelp = "Search by order number, full email address, the beginning of a buyer's name, " +
+	"the first six or more characters of a key, or an ID that starts with ord_, pi_, re_, evt_ or req_."
+
 // operationFilter parses the filters of the operations list.
 func (a *Admin) operationFilter(ctx context.Context, q query) (opstore.Filter, []views.FilterField, error) {
 	var (
-		search  = textField(q, "q", "Search", "Order, email, key, pi_… or req_…")
+		search  = searchField(q, "Order, name, email, key, pi_… or req_…", operationSearchHelp)
 		state   = stateField(q, append([]string{stateNeedsAttention}, operationStates...)...)
 		kind    = selectField(q, "kind", "Kind", "All kinds", optionsOf(kinds.Names()...))
 		subject = collapsed(textField(q, "subject", "Subject", "order 1042"))
@@ -209,6 +212,27 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *opstore.Filter)
 		f.ProviderRef, f.RefSubjectType = text, payments.SubjectPaymentIntent
 	}
 	return err
+}
+
+// addOrdersByName adds the orders whose buyer's name begins with the search text, because the search box of every
+// page leads to the operations list. Text such as "Deedee" can be both a name and a key prefix, so both are looked up.
+func (a *Admin) addOrdersByName(ctx context.Context, q query, r *listResult) error {
+	text := q.Get("q")
+	if !orders.IsNameSearch(text) || strings.HasPrefix(text, "req_") {
+		return nil
+	}
+	list := a.ordersList()
+	list.lead = "The buyer's name begins with your search. Other filters do not apply."
+	q.Values = url.Values{"q": {text}}
+	var found listResult
+	if err := found.embed(ctx, q, list); err != nil {
+		return err
+	}
+	if len(found.sections[0].Table.Rows) > 0 {
+		hideIfEmpty(r.sections)
+		r.sections = append(r.sections, found.sections...)
+	}
+	return nil
 }
 
 // requestKeys returns the operations recorded under requestID, and those of any order that the request changed.

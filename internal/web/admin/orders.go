@@ -25,7 +25,9 @@ func (a *Admin) ordersList() listing {
 }
 
 func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err error) {
-	search := textField(q, "q", "Search", "Number, email, ord_… or req_…")
+	search := searchField(q, "Number, name, email, ord_… or req_…",
+		"Search by order number, full email address, the beginning of a buyer's name, "+
+			"or an ID that starts with ord_ or req_.")
 	state := stateField(q, "placed", "authorized", "paid", "payment_failed", "expired", "canceled", "needs_review")
 	f := orders.Filter{State: orders.State(state.Value), Text: search.Value, After: q.afterID(), Limit: q.limit + 1}
 	shipment := selectField(q, "shipment", "Shipment", "All orders", optionsOf("unshipped"))

@@ -22,7 +22,8 @@ import (
 func productURL(sku string) string { return "/admin/products/" + url.PathEscape(sku) }
 
 func (a *Admin) readProducts(ctx context.Context, q query) (listResult, error) {
-	search, state := textField(q, "q", "Search", "Name or SKU"), stateField(q, "active", "inactive")
+	search := searchField(q, "Name or SKU", "Search by any part of a product's name or SKU.")
+	state := stateField(q, "active", "inactive")
 	filter := orders.ProductFilter{Search: search.Value, After: q.after(), Limit: q.limit + 1}
 	if state.Value != "" {
 		filter.Active = new(state.Value == "active")

@@ -84,6 +84,13 @@ func textField(q query, name, label, placeholder string) views.FilterField {
 	return views.FilterField{Name: name, Label: label, Hint: placeholder, Value: q.Get(name)}
 }
 
+// searchField returns a list's search box. If a search finds nothing, help tells the user what can be searched for.
+func searchField(q query, placeholder, help string) views.FilterField {
+	f := textField(q, "q", "Search", placeholder)
+	f.Help = help
+	return f
+}
+
 // orderField returns the order filter and its order number, which is 0 if the filter is empty.
 func orderField(q query) (views.FilterField, int64) {
 	f := textField(q, "order", "Order", "1042")

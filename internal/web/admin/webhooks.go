@@ -47,7 +47,7 @@ func stripeEventStatus(op once.Operation) string {
 }
 
 func (a *Admin) readStripeEvents(ctx context.Context, q query) (listResult, error) {
-	search := textField(q, "q", "Search", "evt_… or pi_…")
+	search := searchField(q, "evt_… or pi_…", "Search by the full ID of an event (evt_…) or a PaymentIntent (pi_…).")
 	status := selectField(q, "status", "Status", "All statuses",
 		optionsOf("handled", "parked", "stuck", "orphan", "canceled"))
 	f := stripeEventFilters[status.Value]
