@@ -11,6 +11,8 @@ import (
 
 // queries lists the query strings to measure for each path under /admin, separated by whitespace.
 // Each path is also measured without a query, as HTML and as JSON.
+//
+// Of the seeded names, all begin with "b", 22% with "buyer 1" and 2% with "buyer 12".
 var queries = map[string]string{
 	"operations": `
 		state=needs_attention
@@ -18,11 +20,13 @@ var queries = map[string]string{
 		outcome=succeeded outcome=declined outcome=failed outcome=canceled age=168h
 		due=overdue&sort=due sort=oldest sort=due kind=charge&outcome=declined kind=receipt-email&state=stuck
 		q={order} q={email} q={pi_} q={evt_} q={req_} q={ord_} q={key-prefix} q=evt_missing q=req_missing
+		q={name} q=b q=nobody
 		after={time} state=done&after={time} kind=charge&after={time} outcome=declined&after={time}
 		sort=oldest&after={time}`,
 	"orders": `
 		state=paid state=payment_failed state=expired state=needs_review
-		q={order} q={email} q={ord_} q=missing@example.com after={middle} state=paid&after={middle}`,
+		q={order} q={email} q={ord_} q=missing@example.com after={middle} state=paid&after={middle}
+		q={name} q=b q=buyer+1 q=buyer+12 q=nobody q=b&after={middle} q=b&state=payment_failed`,
 	"payments": "state=captured state=authorized order={order} after={middle}",
 	"refunds":  "state=requested state=failed order={order}",
 	"receipts": "kind=refund kind=reminder order={order} after={middle}",
@@ -87,6 +91,7 @@ func placeholders(round, orders int, now time.Time) *strings.Replacer {
 		"{receipt}", strconv.Itoa(1+n*9/10), // not every order has a receipt
 		"{entry}", strconv.Itoa(1+n%max(1, orders/20)),
 		"{email}", fmt.Sprintf("buyer%d@example.com", n%5000),
+		"{name}", fmt.Sprintf("BUYER+%d", n%5000),
 		"{pi_}", fmt.Sprintf("pi_seed%012d", n),
 		"{evt_}", fmt.Sprintf("evt_%d", n),
 		"{req_}", fmt.Sprintf("req_seed%dx4%s", n, key("charge")[:4]),
