@@ -33,16 +33,17 @@ var (
 		{At: storyNow, Category: "provider", Title: "Request", Note: hostileText, Failed: true,
 			Detail: `{"status":502}`, Error: hostileText},
 		{At: storyNow.Add(30 * time.Second), Category: "operation", Type: "taken_over", Title: "Taken over",
-			Facts: []string{"fence 2", "worker-2"}},
+			Facts: []string{"fencing token 2", "worker-2"}},
 	}
 
 	sampleWaterfall = admin.Waterfall{
 		Summary: "worker-2 took over with fencing token 2.", Ticks: []admin.WaterfallTick{{X: 70, Label: "30 s"}},
 		Rows: []*admin.WaterfallRow{
-			{Heading: "Charge", URL: "/admin/operations", Label: "worker-1", Note: "Token 1", Marks: []admin.Mark{
-				{Shape: admin.ShapeLease, Width: 20, Labels: []string{"Token 1"}},
-				{Shape: admin.ShapeExpired, Tone: ui.NoticeWarn, X: 20, Width: 50, Labels: []string{"Expired"}},
-			}},
+			{Heading: "Charge", URL: "/admin/operations", Label: "worker-1", Note: "Fencing token 1",
+				Marks: []admin.Mark{
+					{Shape: admin.ShapeLease, Width: 20, Labels: []string{"Fencing token 1", "1"}},
+					{Shape: admin.ShapeExpired, Tone: ui.NoticeWarn, X: 20, Width: 50, Labels: []string{"Expired"}},
+				}},
 			{Label: "Call", Note: hostileText, Nested: true, Marks: []admin.Mark{{Shape: admin.ShapeCall, Width: 9}}},
 		},
 	}

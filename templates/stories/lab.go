@@ -62,8 +62,8 @@ func benchmarkExperiment() lab.Experiment {
 
 func takeoverSteps() []lab.Step {
 	return []lab.Step{
-		{Actor: "worker 14630", Text: "claims the operation with fence 1"},
+		{Actor: "worker 14630", Text: "claims the operation with fencing token 1"},
 		{At: 15 * time.Second, Actor: "sweeper", Kind: "bad", Text: "detects the expired lease"},
-		{At: 16 * time.Second, Actor: "worker 15190", Kind: "good", Text: "takes over with fence 2"},
+		{At: 16 * time.Second, Actor: "worker 15190", Kind: "good", Text: "takes over with fencing token 2"},
 	}
 }

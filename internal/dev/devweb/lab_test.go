@@ -19,6 +19,6 @@ func TestSteps_ShowTakeoverAndShortenLongTimelines(t *testing.T) {
 	got := steps(append(events, slices.Repeat([]onceadmin.Event{{Type: onceadmin.EventReplayed}}, 30)...))
 
 	require.Len(t, got, headSteps+1+tailSteps)
-	require.Equal(t, "worker 42 takes over with fence 2", got[2].Actor+" "+got[2].Text)
+	require.Equal(t, "worker 42 takes over with fencing token 2", got[2].Actor+" "+got[2].Text)
 	require.Equal(t, "9 steps omitted", got[headSteps].Text)
 }

@@ -48,15 +48,15 @@ func steps(events []onceadmin.Event) []views.Step {
 func describe(e onceadmin.Event) (kind, text string) {
 	switch e.Type {
 	case onceadmin.EventClaimed:
-		return "", fmt.Sprintf("claims the operation with fence %d", e.Fence)
+		return "", fmt.Sprintf("claims the operation with fencing token %d", e.Fence)
 	case onceadmin.EventTakenOver:
-		return "good", fmt.Sprintf("takes over with fence %d", e.Fence)
+		return "good", fmt.Sprintf("takes over with fencing token %d", e.Fence)
 	case onceadmin.EventLeaseExpired:
 		return "bad", "detects the expired lease"
 	case onceadmin.EventSwept:
 		return "", "requeues the operation"
 	case onceadmin.EventFencedOff:
-		return "bad", fmt.Sprintf("resumes; its write with fence %d is rejected", e.Fence)
+		return "bad", fmt.Sprintf("resumes; its write with fencing token %d is rejected", e.Fence)
 	case onceadmin.EventReplayed:
 		return "good", "replays the stored result"
 	case onceadmin.EventWaiting:

@@ -101,7 +101,8 @@ var fencing = Experiment{
 		"Checking the fencing token in every write lets the database reject the stale one.",
 	scenarios: []scenario{
 		{"lease alone", frozenWorker(`UPDATE work SET state = 'done', result = @worker`)},
-		{"lease and fence", frozenWorker(`UPDATE work SET state = 'done', result = @worker WHERE fence = @fence`)},
+		{"lease and fencing token",
+			frozenWorker(`UPDATE work SET state = 'done', result = @worker WHERE fence = @fence`)},
 	},
 	summarize: func(v []Variant) string {
 		return fmt.Sprintf("Without a fencing token, the stale worker overwrote the result %s. "+
@@ -133,7 +134,7 @@ func frozenWorker(completeSQL string) scenarioFunc {
 			return fmt.Errorf("writing the stale result: %w", err)
 		case tag.RowsAffected() == 0:
 			t.add("refused", 1)
-			t.step("worker 1", good, "resumes; its write with fence %d is rejected", staleFence)
+			t.step("worker 1", good, "resumes; its write with fencing token %d is rejected", staleFence)
 		default:
 			t.add("stale_writes", 1)
 			t.step("worker 1", bad, "resumes and overwrites the result")
@@ -155,6 +156,6 @@ func acquireLease(ctx context.Context, t *trial, worker string) (int64, error) {
 		return 0, fmt.Errorf("claiming the operation: %w", err)
 	}
 	t.add("claims", 1)
-	t.step(worker, plain, "claims the operation with fence %d", fence)
+	t.step(worker, plain, "claims the operation with fencing token %d", fence)
 	return fence, nil
 }

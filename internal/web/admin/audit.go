@@ -178,7 +178,11 @@ func changedFields(before, after audit.Fields) (changes []views.AuditChange) {
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if from, to := format(before[name]), format(after[name]); from != to {
-			changes = append(changes, views.AuditChange{Name: ui.Humanize(name), Before: from, After: to})
+			label := ui.Humanize(name)
+			if name == "fence" {
+				label = "fencing token"
+			}
+			changes = append(changes, views.AuditChange{Name: label, Before: from, After: to})
 		}
 	}
 	return changes

@@ -119,7 +119,8 @@ func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry
 	detail := decodeOrZero[onceadmin.EventDetail](event.Detail)
 	e := timelineEntry{
 		At: event.At, Category: "operation", Type: event.Type, Detail: indent(event.Detail), Data: event.Detail,
-		Facts: nonEmpty(string(event.Source), fmt.Sprintf("token %d", event.Fence), event.Owner), Error: detail.Error,
+		Facts: nonEmpty(string(event.Source), fmt.Sprintf("fencing token %d", event.Fence), event.Owner),
+		Error: detail.Error,
 	}
 	if detail.RequestID != "" {
 		e.Ref, e.RefURL = detail.RequestID, searchURL(detail.RequestID)
@@ -144,7 +145,7 @@ func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry
 	case onceadmin.EventWaiting, onceadmin.EventStuck:
 		e.Note = reasonLabel(detail.Reason)
 	case onceadmin.EventFencedOff:
-		e.Title, e.Note = "Write rejected", fmt.Sprintf("token %d is stale", event.Fence)
+		e.Title, e.Note = "Write rejected", fmt.Sprintf("fencing token %d is stale", event.Fence)
 	}
 	return e
 }

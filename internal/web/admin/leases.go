@@ -32,7 +32,7 @@ func (a *Admin) readLeases(ctx context.Context, q query) (listResult, error) {
 		return append(identifyOperation(op),
 			col("owner", "Worker", textCell(op.Owner)),
 			col("expires_at", "Expires", countdownCell(op.DueAt)),
-			num("fence", "Fence", numberCell(op.Fence)),
+			num("fence", "Fencing token", numberCell(op.Fence)),
 			num("claims", "Claims", numberCell(op.Claims)),
 			num("claimed_at", "Claimed", optionalAgeCell(op.ClaimedAt)),
 		)
@@ -129,7 +129,7 @@ func leaseEventFields(e opstore.ListedEvent) []field {
 	op := once.Operation{Kind: e.Kind, Key: e.Key, SubjectType: e.SubjectType, SubjectID: e.SubjectID}
 	return append(identifyOperation(op),
 		col("owner", "Worker", textCell(e.Owner)),
-		num("fence", "Fence", numberCell(e.Fence)),
+		num("fence", "Fencing token", numberCell(e.Fence)),
 		col("outcome", "Operation outcome", badgeCell(string(e.Outcome))),
 		data("detail", e.Detail),
 		num("at", "Age", ageCell(e.At)),

@@ -60,7 +60,7 @@ func (t *timeline) waterfall() (w views.Waterfall) {
 func summarizeTakeover(l *leaseSpan) string {
 	text := fmt.Sprintf("A lease expired, and %s took over with fencing token %d.", l.owner, l.fence)
 	if !l.replaces.rejectedAt.IsZero() {
-		text += fmt.Sprintf(" A late write with token %d was rejected.", l.replaces.fence)
+		text += fmt.Sprintf(" A late write with fencing token %d was rejected.", l.replaces.fence)
 	}
 	return text
 }
@@ -108,7 +108,7 @@ func workerRows(h history, axis timeAxis) (rows rowSet) {
 func leaseLane(leases []*leaseSpan, axis timeAxis) *views.WaterfallRow {
 	lane := &views.WaterfallRow{Label: leases[0].owner}
 	for _, l := range leases {
-		token, duration := fmt.Sprintf("Token %d", l.fence), formatLatency(l.end.Sub(l.start).Milliseconds())
+		token, duration := fmt.Sprintf("Fencing token %d", l.fence), formatLatency(l.end.Sub(l.start).Milliseconds())
 		lane.Note = fmt.Sprintf("%s: %s after %s", token, l.result, duration)
 		bar := views.Mark{
 			Shape: views.ShapeLease, Tone: l.tone, X: axis.x(l.start), Width: axis.x(l.end) - axis.x(l.start),
@@ -151,7 +151,7 @@ func callRows(kind string, leases []*leaseSpan, axis timeAxis) (rows rowSet) {
 		if !l.rejectedAt.IsZero() {
 			rows.add("Write rejected", "stale fencing token", views.Mark{
 				Shape: views.ShapeRejected, Tone: ui.NoticeDanger, X: axis.x(l.rejectedAt),
-				Title: fmt.Sprintf("Token %d", l.fence),
+				Title: fmt.Sprintf("Fencing token %d", l.fence),
 			})
 		}
 	}

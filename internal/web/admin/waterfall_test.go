@@ -37,16 +37,16 @@ func TestWaterfall_KeepsTakeoverVisibleAmongRetries(t *testing.T) {
 	add(time.Hour, onceadmin.EventClaimed, "a", 51, "")
 	add(5*time.Second, onceadmin.EventTakenOver, "b", 52, "")
 	text, _ := draw()
-	require.Contains(t, text, "b | Token 52: running after 0 ms")
+	require.Contains(t, text, "b | Fencing token 52: running after 0 ms")
 
 	add(50*time.Millisecond, onceadmin.EventCompleted, "b", 52, `{"outcome":"succeeded"}`)
 	add(72*time.Hour, onceadmin.EventFencedOff, "a", 51, "")
 	text, width := draw()
 	require.Equal(t, []string{
-		"a | 51 leases. Token 51: expired after 5.0 s",
+		"a | 51 leases. Fencing token 51: expired after 5.0 s",
 		"Stripe: confirm | Stripe returned 502; outcome unknown (50 times)",
 		"Write rejected | stale fencing token",
-		"b | Token 52: succeeded after 50 ms",
+		"b | Fencing token 52: succeeded after 50 ms",
 	}, text)
 	require.Greater(t, width, 18.0)
 }
