@@ -3,6 +3,7 @@ package web_test
 import (
 	"bufio"
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -306,4 +307,19 @@ func TestDashboardEvents_StreamsChanges(t *testing.T) {
 			require.True(t, lines.Scan(), "the stream ended")
 		}
 	}
+}
+
+func TestDashboard_StuckReceiptTellsItsActionsApart(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	key := d.enqueue(receipts.PaymentRequestFor(d.receiptPayload("")))
+	d.finish(key, &once.StuckError{
+		Reason: receipts.ReasonPossiblyDelivered, Err: errors.New("no reply"), OutcomeUnknown: true, NeedsConsent: true,
+	})
+
+	list := d.open(operationPath(key)).Find(".action-list")
+	require.Equal(t, "Mark as delivered", list.Find(".button-first").Text())
+	require.Equal(t, "Abandon", list.Find(".button-danger").Text())
+	require.Contains(t, list.Find(`a[href$="/retry"] + p`).Text(), "same email")
+	require.Contains(t, list.Find(`a[href$="/resend_receipt"] + p`).Text(), "new email")
 }

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -88,12 +89,19 @@ type ActionForm struct {
 	Outcome           string   // selected option
 	Tracking          bool     // asks for a carrier and a tracking number
 	Recipient         bool     // asks for a corrected email address
-	Irreversible      bool
-	Consent           string // the value of the consent checkbox; empty hides it
+	Irreversible      bool     // asks for confirmation
+	Destructive       bool     // has a red button
+	Consent           string   // the value of the consent checkbox; empty hides it
 	ConsentStatement  string
 	NeedsConsent      bool
 	RequiresApproval  bool        // at MaxAmount
 	ApprovalThreshold money.Money // amounts up to this need no approval
+}
+
+// suggestedAction returns the index of the action to highlight, or -1. It skips actions that need consent, because
+// they can repeat an effect.
+func suggestedAction(forms []ActionForm) int {
+	return slices.IndexFunc(forms, func(f ActionForm) bool { return !f.NeedsConsent })
 }
 
 // ActionView is the data of ActionPage. List and ListURL are its first breadcrumb.

@@ -518,8 +518,8 @@ func actionFields(v ActionView) templ.Component {
 			if templ_7745c5c3_Err != nil {
 				return templ_7745c5c3_Err
 			}
-			var templ_7745c5c3_Var24 = []any{"button", templ.KV("button-main", !v.Action.Irreversible),
-				templ.KV("button-danger", v.Action.Irreversible),
+			var templ_7745c5c3_Var24 = []any{"button", templ.KV("button-main", !v.Action.Destructive),
+				templ.KV("button-danger", v.Action.Destructive),
 			}
 			templ_7745c5c3_Err = templ.RenderCSSItems(ctx, templ_7745c5c3_ElementWriter, templ_7745c5c3_Var24...)
 			if templ_7745c5c3_Err != nil {

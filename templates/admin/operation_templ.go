@@ -350,8 +350,8 @@ func actionPanel(forms []ActionForm) templ.Component {
 					if templ_7745c5c3_Err != nil {
 						return templ_7745c5c3_Err
 					}
-					var templ_7745c5c3_Var14 = []any{"button", templ.KV("button-danger", f.Irreversible),
-						templ.KV("button-first", i == 0 && !f.Irreversible),
+					var templ_7745c5c3_Var14 = []any{"button", templ.KV("button-danger", f.Destructive),
+						templ.KV("button-first", i == suggestedAction(available) && !f.Destructive),
 					}
 					templ_7745c5c3_Err = templ.RenderCSSItems(ctx, templ_7745c5c3_ElementWriter, templ_7745c5c3_Var14...)
 					if templ_7745c5c3_Err != nil {

@@ -50,7 +50,7 @@ var (
 
 	refundForm = admin.ActionForm{
 		Label: "Refund", URL: "/admin/operations", Description: "Refunds up to $237.00 to the original card.",
-		Amount: "237.00", MaxAmount: sampleTotal, Irreversible: true, RequiresApproval: true,
+		Amount: "237.00", MaxAmount: sampleTotal, Irreversible: true, Destructive: true, RequiresApproval: true,
 	}
 	unavailableForm = admin.ActionForm{Label: "Release lease", Unavailable: "The lease has not expired."}
 )
@@ -186,7 +186,9 @@ func actionStories() []Story {
 	}
 	threshold := refundForm
 	threshold.ApprovalThreshold = usd(5000)
-	abandon := admin.ActionForm{Label: "Abandon", Outcomes: []string{"failed", "canceled"}, Irreversible: true}
+	abandon := admin.ActionForm{
+		Label: "Abandon", Outcomes: []string{"failed", "canceled"}, Irreversible: true, Destructive: true,
+	}
 	entry := admin.AuditEntryView{
 		Shell: adminShell,
 		Row: admin.AuditRow{

@@ -36,7 +36,7 @@ var markDelivered = definition{
 var resendReceipt = definition{
 	name:    ResendReceipt,
 	applies: func(t target) bool { return receipts.IsReceipt(t.Operation) },
-	describe: describeCopy("Emails the customer another copy. " +
+	describe: describeCopy("Sends another copy as a new email, and leaves this operation as it is. " +
 		"If you enter a corrected address, this copy and all later emails about the order go there."),
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		key, _, err := receipts.RequestResend(ctx, c.tx, c.config.Ops, receipts.ResendRequest{

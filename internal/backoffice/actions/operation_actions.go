@@ -32,6 +32,9 @@ var retry = definition{
 			a.Description = "Sends the request again, on your word that it is safe."
 			a.Warning = "If an earlier request also takes effect, this one is a duplicate. " + t.whatToCheck()
 		}
+		if kinds.Get(t.Kind).Provider == kinds.Mail {
+			a.Description = t.nextAttempt("Tries again to send this same email, to finish this operation.").Description
+		}
 		if t.beingAbandoned() {
 			// The confirmation also rejects a form that was opened before the operation was abandoned.
 			a.Description, a.Irreversible = "Withdraws the request to abandon the operation. "+a.Description, true

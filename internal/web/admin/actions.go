@@ -219,6 +219,8 @@ func actionForm(targetURL string, action actions.Action) views.ActionForm {
 		Recipient: action.Name == actions.ResendReceipt,
 		Consent:   action.Consent, NeedsConsent: action.NeedsConsent, ConsentStatement: actions.ConsentStatement,
 	}
+	// Marking an email as delivered cannot be undone either, but it only records what has already happened.
+	form.Destructive = action.Irreversible && action.Name != actions.MarkDelivered
 	if action.Partial {
 		form.Amount = action.Amount.Decimal()
 	}
