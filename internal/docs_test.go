@@ -23,8 +23,9 @@ var (
 func TestDocs_LinksResolve(t *testing.T) {
 	t.Parallel()
 	pages := readFiles(t, ".md")
+	codeBlock := regexp.MustCompile("(?s)```.*?```") // a call of a generic function looks like a link
 	for page, text := range pages {
-		for _, match := range link.FindAllStringSubmatch(text, -1) {
+		for _, match := range link.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
 			file, fragment, _ := strings.Cut(match[1], "#")
 			target := page
 			if file != "" {
