@@ -85,8 +85,7 @@ func TestSteps_AtTheSameTimeAreStuck(t *testing.T) {
 			for i := range 3 {
 				go func() { returned <- callStep(ctx, op, fmt.Sprint(i), func() error { return <-respond }) }()
 			}
-			<-returned
-			<-returned
+			_, _ = <-returned, <-returned
 			close(respond)
 			return <-returned
 		},

@@ -4,7 +4,7 @@ import (
 	"context"
 )
 
-// EventRecordPrefix, followed by a route's name, is the kind of the operations in which package oncestripe records that
+// EventRecordPrefix and a route's name form the kind of the operations in which package oncestripe records that
 // route's events. The word "retry" dates from when only events that needed a retry were recorded. The prefix cannot
 // change, because the kind is part of every operation's key.
 const EventRecordPrefix = "stripe-event-retry:"
