@@ -107,6 +107,9 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 			worker, op := run("SELECT; ROLLBACK", insert, "BEGIN")
 			require.Equal(t, once.ReasonTransactionEnded, op.Reason)
 			require.NoError(t, onceadmin.Available(op, op.UpdatedAt).Resolve.Err)
+			f.Exec(`UPDATE operations SET outcome_unknown = true WHERE op_key = $1`, op.Key) // as after a crash
+			require.NoError(t, worker.Wake(ctx, op.Key))
+			require.Equal(t, once.ReasonTransactionEnded, f.Read(op.Key).Reason)
 			op, err := worker.Driver().ForceRun(ctx, op.Key, nil)
 			require.NoError(t, err)
 			require.Equal(t, once.Stuck, op.State)

@@ -84,6 +84,7 @@ const wakeSQL = `
 		FROM clock_timestamp() now
 		WHERE op_key = (SELECT op_key FROM unlocked)
 			AND (state IN ('running', 'waiting') OR state = 'stuck' AND outcome_unknown AND claims > 0) IS TRUE
+			AND reason IS DISTINCT FROM 'transaction_ended' -- another run could repeat changes that have committed
 			AND (created_at <= now OR cancel_requested)
 		RETURNING state
 	)
