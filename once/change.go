@@ -27,6 +27,10 @@ var (
 var endsTx = regexp.MustCompile(
 	`(?i)^\s*(commit|end|rollback|abort)(\s+(work|transaction))?(\s+and(\s+no)?\s+chain)?\s*(;|$)`)
 
+// endsTxLater matches a string of several statements of which a later one may end the transaction. Such a string cannot
+// be refused, because the match may be inside a literal or a function's body.
+var endsTxLater = regexp.MustCompile(`(?is);.*\b(commit|end|rollback|abort)\b`)
+
 // runChange calls change, which runs the handler's OnCommit or OnFailure functions in tx.
 //
 // Those functions may ignore ctx, and would then occupy a connection forever. So when ctx is done, runChange closes the
@@ -35,7 +39,7 @@ func runChange(ctx context.Context, tx pgx.Tx, change func(pgx.Tx) error) error 
 	socket := tx.Conn().PgConn().Conn()
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // also ends a statement that does not use ctx
 	_, err := await(ctx, stopGrace/3, func() (any, error) {
-		w := &changeWatch{root: &watchedTx{Tx: tx}}
+		w := &changeWatch{root: &watchedTx{Tx: tx}, stall: ctx.Value(stallWatchKey{}).(*stallWatch)}
 		return nil, w.result(change(changeTx{w.root, w}))
 	})
 	return err
@@ -46,6 +50,7 @@ func runChange(ctx context.Context, tx pgx.Tx, change func(pgx.Tx) error) error 
 // send COMMIT and return nil.
 type changeWatch struct {
 	root    *watchedTx
+	stall   *stallWatch
 	rows    pgx.Rows        // the latest query's rows, until check has recorded their error
 	failure *pgconn.PgError // the latest error, other than "current transaction is aborted"
 	refused bool            // a statement would have ended the transaction
@@ -86,6 +91,9 @@ func (w *changeWatch) check() {
 // admit also refuses every later statement.
 func (w *changeWatch) admit(ctx context.Context, sql string) context.Context {
 	w.check()
+	if endsTxLater.MatchString(sql) {
+		w.stall.exempt.Store(true)
+	}
 	if w.refused = w.refused || endsTx.MatchString(sql); !w.refused && !w.ended {
 		return ctx
 	}

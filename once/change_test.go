@@ -124,3 +124,16 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 		})
 	}
 }
+
+func TestOnCommit_ThatEndsItsTransactionIsNotTakenForStalled(t *testing.T) {
+	f := optest.New(t).With(once.Config{LeaseTTL: 3 * time.Second})
+	f.Exec(`CREATE TABLE changes ()`)
+	op := f.Lease(f.Enqueue(1))
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		_, err := tx.Exec(ctx, `SELECT; ROLLBACK; INSERT INTO changes DEFAULT VALUES; COMMIT; SELECT pg_sleep(2.5)`)
+		assert.NoError(t, err)
+		return err
+	})
+	_ = complete(op) // on a slow machine, the lease has expired by now
+	require.Equal(t, 1, f.Count(`changes`))
+}
