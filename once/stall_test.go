@@ -165,3 +165,14 @@ func TestFinish_KeepsItsResultWhenEveryPooledConnectionIsDead(t *testing.T) {
 	require.NoError(t, op.Finish(ctx, "ok", nil))
 	require.True(t, op.Succeeded())
 }
+
+func TestWithTimeout_EndsEachFormOfStatement(t *testing.T) {
+	const hang = `SELECT pg_sleep(60)::text`
+	db := store.WithTimeout(optest.New(t).Pool, 20*time.Millisecond)
+	_, err := db.Exec(ctx, hang)
+	require.Error(t, err)
+	require.Error(t, db.QueryRow(ctx, hang).Scan(new(string)))
+	rows, _ := db.Query(ctx, hang)
+	_, err = pgx.CollectRows(rows, pgx.RowTo[string])
+	require.Error(t, err)
+}

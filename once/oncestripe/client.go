@@ -363,7 +363,9 @@ func sentBefore(op *once.Op, d time.Duration) bool {
 	return op.FirstSentAt != nil && op.UpdatedAt.Sub(*op.FirstSentAt) > d
 }
 
-// dbOf returns the pool of ops, with the library's tables qualified by its schema.
+// dbOf returns the pool of ops, with the library's tables qualified by its schema. Each statement has a time limit.
+// Otherwise a connection to a primary that has hung would stall the run until its kind's timeout, even after a
+// failover.
 func dbOf(ops *once.Client) store.DB {
-	return store.Schema(ops.Config().Schema).On(ops.Driver().Pool())
+	return store.Schema(ops.Config().Schema).On(store.WithTimeout(ops.Driver().Pool(), 30*time.Second))
 }
