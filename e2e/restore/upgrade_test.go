@@ -94,6 +94,7 @@ func TestUpgrade_ReadsTheCheckpointsOfEachRelease(t *testing.T) {
 		names := strings.Split(path, ".")
 		checkpoint := `{"` + strings.Join(names, `":{"`) + `":[]` + strings.Repeat("}", len(names))
 		op := &once.Op{Operation: once.Operation{Checkpoint: json.RawMessage(checkpoint)}}
+		op.Adapter().AcceptAbandon() // as the shop does; an Op without a lease cannot have steps
 
 		var err error
 		assert.NotPanics(t, func() { // op has no lease, so a run that gets past the checkpoint cannot go on
