@@ -26,6 +26,8 @@ bin/shop bin/shopdev:
 	@[ -x $@ ] || echo "Building $@; the first time takes a few minutes."
 	@$(GO) build -o $@ ./cmd/$(@F)
 
+# The compiler, the linker and the tests are short-lived, so collecting garbage less often saves time.
+test: export GOGC ?= 400
 test: ## Run the fast tests
 	@sh scripts/setup.sh test
 	@$(MAKE) --no-print-directory build
