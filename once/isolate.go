@@ -18,8 +18,8 @@ import (
 // isolateAfter is the number of consecutive expired leases after which an operation is isolated.
 const isolateAfter = 3
 
-// needsIsolation reports whether op's next run must be isolated. If op is running, its current lease counts as expired,
-// because it can be taken over only after expiring.
+// needsIsolation reports whether op's next run must be isolated, because isolateAfter leases in a row have expired.
+// If op is running, the count includes its current lease, which must expire before another worker can take over.
 func needsIsolation(op Operation) bool {
 	return op.Failures >= isolateAfter || op.State == Running && op.Failures+1 >= isolateAfter
 }

@@ -20,8 +20,9 @@ import (
 // stuck nor abandoned. The newer attempt has the later RunAt or, if those times are equal, started later.
 type holder struct{ ByAnother, ByNewer bool }
 
-// holderOf returns which other attempts hold the PaymentIntent with the given ID. A restore can erase those attempts.
-// That is safe, because the answer decides only whose card is tried, and is not what prevents a second charge.
+// holderOf reports whether another unfinished attempt has checkpointed the PaymentIntent with the given ID, and whether
+// such an attempt is newer than ours (see holder). The answer misses any attempt that a restore has erased. That is
+// safe, because the answer decides only whose card is tried, and is not what prevents a second charge.
 func (a *attempt) holderOf(ctx context.Context, id string) (holder, error) {
 	held, err := store.QueryOne[holder](ctx, dbOf(a.op.Adapter().Client()), `
 		SELECT count(*) > 0 AS by_another,

@@ -123,8 +123,9 @@ func (e *Env) checkFault(points []point) {
 	case at != (point{}) && !fired:
 		e.t.Error("oncetest: the step was not reached; the test must take the same steps every time")
 	case at.kind == responsePoint && !at.inWork && e.trial.backup == "":
-		// Env.Response fails only after the effect, so a handler that ignores its error still has the right number of
-		// effects. Require instead that the error was recorded, or that the request was retried.
+		// Env.Response simulates a response that is lost after the effect, so counting effects cannot reveal a handler
+		// that ignores the error. Require instead that a timeline shows a failed request, or that this request was
+		// retried.
 		if failedCalls == 0 && !slices.ContainsFunc(later, func(p point) bool { return p.name == at.name }) {
 			e.t.Error("oncetest: the handler has ignored the error from Env.Response")
 		}

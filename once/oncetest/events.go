@@ -106,11 +106,12 @@ func (e *Env) reverseEvents() {
 	e.Exec(`UPDATE once_tasks SET due_at = 'infinity'`)
 }
 
-// settle runs after the test's assertions, and before the subtest is compared with the first. In the secondEvent
-// scenario, it repeats the events that were delivered after the last Do.
+// settle runs after the test's assertions, and before the scenario is compared with the "no faults" scenario. It does
+// nothing if the test has failed, or has left an operation to run. In the secondEvent scenario, it repeats the events
+// that were delivered after the last Env.Do.
 //
-// It also runs the periodic tasks once more. A fault gives the tasks an extra run, so they could otherwise find events
-// in this subtest that they never fetched in the first.
+// It also runs the periodic tasks once more. Otherwise, the extra run that a fault gives the tasks could fetch events
+// that the "no faults" scenario never fetched, and the comparison would fail.
 func (e *Env) settle() {
 	e.t.Helper()
 	// If the test has left an operation unfinished, draining would run it and change the state that is compared.
