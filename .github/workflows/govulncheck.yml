@@ -22,4 +22,4 @@ jobs:
           go-version: 1.26.x
           check-latest: true # the standard library is checked too
       # This checks the library with the shop's versions of its dependencies. Those in its own go.mod are minimums.
-      - run: go run golang.org/x/vuln/cmd/govulncheck@latest -tags nomsgpack ./... once/...
+      - run: go run golang.org/x/vuln/cmd/govulncheck@latest -tags nomsgpack ./... "$(go -C once list -m)/..."
