@@ -130,12 +130,18 @@ func TestRestore_ResentRefundFindsItsChargeAfterWaitingForTheOrder(t *testing.T)
 	s.waitIdle()
 
 	s.restore(0)
-	s.start() // no worker, so the order has no charge yet
+	s.start()
+	lock, err := s.pool.Begin(t.Context())
+	require.NoError(t, err)
+	defer lock.Rollback(t.Context())
+	_, err = lock.Exec(t.Context(), `LOCK TABLE charges IN SHARE MODE`) // keeps the relay from creating the charge
+	require.NoError(t, err)
 	s.post("a", "/orders", order)
 	resp, err := s.send("r1", refunds, `{"amount":300}`)
 	require.NoError(t, err)
 	resp.Body.Close()
 	require.Equal(t, http.StatusNotFound, resp.StatusCode)
+	require.NoError(t, lock.Rollback(t.Context()))
 
 	s.start("--with-worker")
 	s.waitIdle()
