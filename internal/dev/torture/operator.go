@@ -65,13 +65,23 @@ func (c *client) randomAction(ctx context.Context) {
 		}
 	default:
 		// Usually prefer unfinished operations, especially expired leases, because those states are short-lived.
+		// Otherwise look only at finished operations. When the workers fall behind, none of the newest operations is
+		// finished, so an action such as a refund would never be offered.
 		kind := pick(c.rnd, "charge", "refund", "receipt-email", "stripe-event", "webhook-delivery")
+		preferUnfinished := c.rnd.IntN(3) > 0
 		keys, _ := c.queryStrings(ctx, `
+			WITH recent AS (
+				SELECT op_key, state, due_at
+				FROM operations
+				WHERE kind = $1 AND ($2 OR state = 'done')
+				ORDER BY created_at DESC
+				LIMIT 300
+			)
 			SELECT op_key
-			FROM (SELECT * FROM operations WHERE kind = $1 ORDER BY created_at DESC LIMIT 300) recent
-			ORDER BY $2 AND state = 'done', $2 AND NOT (state = 'running' AND due_at < clock_timestamp()),
+			FROM recent
+			ORDER BY state = 'done', NOT (state = 'running' AND due_at < clock_timestamp()),
 				hashtextextended(op_key, $3)
-			LIMIT 1`, kind, c.rnd.IntN(3) > 0, c.rnd.Int64())
+			LIMIT 1`, kind, preferUnfinished, c.rnd.Int64())
 		if len(keys) > 0 {
 			c.actOnOperation(ctx, keys[0])
 		}
