@@ -116,8 +116,8 @@ func (ev *Events) start(ctx context.Context) error {
 	}
 	for _, r := range ev.routes {
 		if r.since.Sub(now) > 7*24*time.Hour {
-			return fmt.Errorf("the since of the route %q is over a week away, so no event would be fetched until %s; "+
-				"correct it", r.Name, r.since.Format(time.DateOnly))
+			return fmt.Errorf("the start time (since) of the route %q is over a week away, so no event would be "+
+				"fetched until %s; correct it", r.Name, r.since.Format(time.DateOnly))
 		}
 		if err := ev.checkReadBack(ctx, r, now); err != nil {
 			return err
@@ -144,10 +144,10 @@ func (ev *Events) checkReadBack(ctx context.Context, r Route, now time.Time) err
 	if err != nil || len(types) == 0 {
 		return err
 	}
-	refusal := fmt.Errorf("the route %q has no cursor for %s, and its since, %s, has passed, so it would repeat "+
-		"whatever other code has done for the events in between. Route these types with a since just after this "+
-		"rollout, and keep the since of any type that is already running. Or, for a new service or after a restore, "+
-		"start once with oncestripe.Config.AllowReadBack",
+	refusal := fmt.Errorf("the route %q has no cursor for %s, and its start time (since), %s, has passed. It would "+
+		"repeat whatever other code has done for the events in between. Route these types with a start time just "+
+		"after this rollout, and keep the start time of any type that is already running. Or, for a new service or "+
+		"after a restore, start once with oncestripe.Config.AllowReadBack",
 		r.Name, strings.Join(types, ", "), r.since.UTC().Format(time.RFC3339))
 	if ev.client.isLive() {
 		return refusal

@@ -122,7 +122,7 @@ func checkRoutes(routes []Route) error {
 			return fmt.Errorf("the route %q needs a name and event types; get it from RouteTo or Sync", r.Name)
 		}
 		if r.since.Unix() <= 0 {
-			return fmt.Errorf("the route %q needs a since: a fixed time just after its first rollout", r.Name)
+			return fmt.Errorf("the route %q needs a since argument: a fixed time just after its first rollout", r.Name)
 		}
 		// Sync routes that share a name must have the same handler. Their events share reads, and every read calls the
 		// first route's handler, so a different handler would be silently ignored.

@@ -37,7 +37,7 @@ import (
 )
 
 // waitReasons are the declared reasons with which no operation is ever stuck. The last line has those of what the
-// shop does not use: Sync, RouteTo and a since that can change. Nor does it call Create.
+// shop does not use: Sync, RouteTo and a start time that can change. Nor does it call Create.
 var waitReasons = strings.Fields(`
 	outcome_unknown unknown_params
 	requires_action processing searching provider_busy provider_unavailable
