@@ -128,7 +128,8 @@ func (m *Monitor) Run(ctx context.Context, probes *pgxpool.Pool) {
 }
 
 // probe asks the server when it started. If the answer has changed, probe closes the connections to the previous
-// server. Connections that are newer than that server's silence lead to its successor, and stay open.
+// server. It tells them by age: a connection first used after that server stopped answering is assumed to lead to the
+// new server, and stays open. If that assumption is wrong, a statement on the connection waits for its own deadline.
 func (m *Monitor) probe(ctx context.Context, probes *pgxpool.Pool) error {
 	if m.silentSince.IsZero() {
 		m.silentSince = time.Now()
