@@ -167,15 +167,32 @@ func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, 
 	return true, resolveReview(ctx, c.pool, r.Intent)
 }
 
+// recordOrphan records a PaymentIntent as an orphan if it has funds.
+//
+// An operator may return the payment while this comparison is reading Stripe. Reopening the orphan would then let a
+// retried order adopt a payment that has been refunded. So a resolved orphan is reopened only by a read that began
+// after it was resolved.
 func (c *Comparer) recordOrphan(ctx context.Context, pi *sdk.PaymentIntent, note string) (Finding, error) {
-	if funded, err := c.hasFunds(ctx, pi); err != nil || !funded {
+	resolvedAt, err := orphanResolvedAt(ctx, c.pool, pi.ID)
+	if err != nil {
 		return FindingNone, err
 	}
 	if pi.Status == sdk.PaymentIntentStatusRequiresCapture {
+		if resolvedAt != nil {
+			// The caller read pi before the authorization was voided or adopted. Unlike a refund, neither can fail
+			// later, so there is never a reason to reopen the orphan.
+			return FindingNone, nil
+		}
 		note += " (uncaptured)"
 	}
+	if funded, err := c.hasFunds(ctx, pi); err != nil || !funded {
+		return FindingNone, err
+	}
+	if recorded, err := upsertOrphan(ctx, c.pool, pi, note, resolvedAt); err != nil || !recorded {
+		return FindingNone, err
+	}
 	c.log.ErrorContext(ctx, "orphan payment", "payment_intent", pi.ID, "note", note)
-	return FindingOrphan, upsertOrphan(ctx, c.pool, pi, note)
+	return FindingOrphan, nil
 }
 
 // RecheckOrphan resolves an orphan if it is now recorded as a payment, or if its funds were returned at Stripe.

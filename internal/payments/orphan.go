@@ -84,21 +84,33 @@ func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_
 		ORDER BY returned`, orderPublicID))
 }
 
-// upsertOrphan records an orphan, or reopens one whose refund has failed.
-func upsertOrphan(ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent, note string) error {
-	_, err := db.Exec(ctx, `
+// orphanResolvedAt returns when an orphan was resolved. It returns nil if the orphan is open, or if there is none.
+func orphanResolvedAt(ctx context.Context, db postgres.DB, intent string) (*time.Time, error) {
+	resolvedAt, _, err := firstRow(collectRows(ctx, db, "reading orphan "+intent, pgx.RowTo[*time.Time],
+		`SELECT finalized_at FROM unclaimed_intents WHERE provider_ref = $1`, intent))
+	return resolvedAt, err
+}
+
+// upsertOrphan records an orphan, or reopens one whose refund has failed. resolvedAt is what orphanResolvedAt returned
+// before the caller asked Stripe for the payment's funds. If the orphan has been resolved since then, Stripe's answer
+// may be out of date, so upsertOrphan changes nothing and returns false.
+func upsertOrphan(
+	ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent, note string, resolvedAt *time.Time,
+) (recorded bool, _ error) {
+	tag, err := db.Exec(ctx, `
 		INSERT INTO unclaimed_intents AS u (provider_ref, payment, order_public_id, amount, currency, note, created_at)
 		VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (provider_ref) DO UPDATE
 		SET (order_public_id, amount, currency, note, created_at) = ($3, $4, $5, $6, $7), finalized_at = NULL,
-			seen_at = CASE WHEN u.note IS NULL THEN excluded.seen_at ELSE u.seen_at END`,
+			seen_at = CASE WHEN u.note IS NULL THEN excluded.seen_at ELSE u.seen_at END
+		WHERE u.finalized_at IS NULL OR u.finalized_at = $8`,
 		pi.ID, postgres.CleanText(pi.Metadata[stripe.MetadataPayment]),
 		postgres.CleanText(pi.Metadata[stripe.MetadataOrder]),
-		pi.AmountReceived+pi.AmountCapturable, pi.Currency, note, time.Unix(pi.Created, 0))
+		pi.AmountReceived+pi.AmountCapturable, pi.Currency, note, time.Unix(pi.Created, 0), resolvedAt)
 	if err != nil {
-		return fmt.Errorf("recording orphan %s: %w", pi.ID, err)
+		return false, fmt.Errorf("recording orphan %s: %w", pi.ID, err)
 	}
-	return nil
+	return tag.RowsAffected() == 1, nil
 }
 
 func resolveOrphan(ctx context.Context, db postgres.DB, intent string) error {

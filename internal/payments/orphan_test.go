@@ -2,6 +2,7 @@ package payments_test
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -148,6 +149,46 @@ func TestReturnOrphan_RefundsOnceAcrossRestores(t *testing.T) {
 		require.Empty(t, f.Orphans())
 		f.Advance(25 * time.Hour)
 	}
+}
+
+// A comparison that overlaps a refund must not reopen the orphan. If it did, the lost order could adopt the refunded
+// payment when it is placed again, and count as paid.
+func TestReturnOrphan_RefundDuringAComparisonStaysResolved(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent := losePaidOrder(f)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	returnKey, err := requestReturn(f, intent, "act_1")
+	require.NoError(t, err)
+
+	f.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == "/v1/disputes" { // the comparison has already listed the refunds, and found none
+			f.Succeed(returnKey)
+		}
+		return false
+	})
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	require.Equal(t, []int64{3600}, f.Refunded())
+
+	order, key := placeLostOrder(f)
+	f.Run(key)
+	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+}
+
+// Reconciliation lists a page of PaymentIntents and then compares each, so its copy can be older than a void.
+func TestReturnOrphan_VoidBeforeAComparisonStaysResolved(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	listed := f.Intent(f.PayInStripe("capture_method=manual"))
+	require.NoError(t, f.Service.SyncIntent(t.Context(), listed.ID))
+	key, err := requestReturn(f, listed.ID, "act_1")
+	require.NoError(t, err)
+	f.Succeed(key)
+
+	finding, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).CompareIntent(t.Context(), listed)
+	require.NoError(t, err)
+	require.Equal(t, payments.FindingNone, finding)
+	require.Empty(t, f.Orphans())
 }
 
 func TestReturnOrphan_RefusalKeepsOrphanOpen(t *testing.T) {
