@@ -170,8 +170,8 @@ func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, 
 // recordOrphan records a PaymentIntent as an orphan if it has funds.
 //
 // An operator may return the payment while this comparison is reading Stripe. Reopening the orphan would then let a
-// retried order adopt a payment that has been refunded. So a resolved orphan is reopened only by a read that began
-// after it was resolved.
+// retried order adopt a payment that has been refunded. So a resolved orphan is reopened only if our request to Stripe
+// began after the orphan was resolved.
 func (c *Comparer) recordOrphan(ctx context.Context, pi *sdk.PaymentIntent, note string) (Finding, error) {
 	resolvedAt, err := orphanResolvedAt(ctx, c.pool, pi.ID)
 	if err != nil {
@@ -221,7 +221,7 @@ func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved b
 		_, err := c.requestAdoption(ctx, pi)
 		return false, err
 	}
-	return true, resolveOrphan(ctx, c.pool, intent)
+	return true, postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error { return resolveReturnedOrphan(ctx, tx, intent) })
 }
 
 // hasFunds reports whether a PaymentIntent is authorized, or has captured more than was refunded or charged back.

@@ -124,6 +124,18 @@ func resolveOrphan(ctx context.Context, db postgres.DB, intent string) error {
 	return nil
 }
 
+// resolveReturnedOrphan resolves an orphan whose funds Stripe has shown as returned, and requests another comparison.
+//
+// A refund can fail between the caller's request to Stripe and this commit. The sync for that failure may then run
+// while the orphan is still open, and change nothing. The new comparison begins after the commit, and reopens the
+// orphan. Without it, we would keep the customer's money and nobody would be told.
+func resolveReturnedOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
+	if err := resolveOrphan(ctx, tx, intent); err != nil {
+		return err
+	}
+	return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: intent})
+}
+
 // adoptOrphan resolves a PaymentIntent's orphan, if it has one, in the transaction that records its payment.
 // Its error makes the charge wait for a return that is in progress, and fail after one that has succeeded.
 func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
@@ -216,7 +228,7 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 // returnOrphan voids or refunds a PaymentIntent. If Stripe refuses, the operation fails and the orphan stays open.
 func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
 	op.Adapter().AcceptAbandon() // the first request only reads, and Void or Refund does the rest
-	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveOrphan(ctx, tx, p.PaymentIntent) })
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveReturnedOrphan(ctx, tx, p.PaymentIntent) })
 	intent, err := track(ctx, op, func(ctx context.Context) (*sdk.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)
 	})

@@ -169,6 +169,7 @@ func TestReturnOrphan_RefundDuringAComparisonStaysResolved(t *testing.T) {
 	})
 	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
 	require.Equal(t, []int64{3600}, f.Refunded())
+	require.Empty(t, f.Orphans())
 
 	order, key := placeLostOrder(f)
 	f.Run(key)
@@ -189,6 +190,36 @@ func TestReturnOrphan_VoidBeforeAComparisonStaysResolved(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, payments.FindingNone, finding)
 	require.Empty(t, f.Orphans())
+}
+
+// A refund can fail, and its event be handled, after a worker has seen it succeed and before that worker commits.
+func TestOrphan_ReopensIfItsRefundFailsBeforeItIsResolved(t *testing.T) {
+	t.Parallel()
+	for name, resolve := range map[string]func(f *paymentstest.Fixture, intent string){
+		"returned": func(f *paymentstest.Fixture, intent string) {
+			key, err := requestReturn(f, intent, "act_1")
+			require.NoError(f.T, err)
+			f.Succeed(key)
+		},
+		"refunded in Stripe": func(f *paymentstest.Fixture, intent string) {
+			f.RefundInStripe(intent, 777)
+			_, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckOrphan(f.T.Context(), intent)
+			require.NoError(f.T, err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := paymentstest.New(t)
+			intent := f.PayInStripe("payment_method=pm_card_refundFail")
+			require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+			resolve(f, intent)
+			require.Empty(t, f.Orphans())
+
+			f.Advance(time.Minute) // the refund fails; no event follows, as if it had been handled already
+			f.RunSyncs()
+			require.Len(t, f.Orphans(), 1)
+		})
+	}
 }
 
 func TestReturnOrphan_RefusalKeepsOrphanOpen(t *testing.T) {
