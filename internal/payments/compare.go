@@ -107,6 +107,10 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 		return FindingNone, Refund{}, err
 	}
 	local, found, err := matchRefund(ctx, c.pool, payment, remote)
+	if err == nil && local.State == StateFailed && remote.Status == sdk.RefundStatusSucceeded {
+		// The refund may have failed since the caller read it. A review of that outdated copy could never be closed.
+		remote, _, err = c.gateway.RetrieveRefund(ctx, remote.ID)
+	}
 	switch {
 	case err != nil:
 		return FindingNone, local, err

@@ -229,3 +229,21 @@ func TestSyncIntent_FollowsAPendingRefund(t *testing.T) {
 		})
 	}
 }
+
+// Reconciliation lists a page of refunds and then compares each, so its copy can be older than a refund's failure.
+func TestCompareRefund_OpensNoReviewForAnOutdatedCopy(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	_, charge := f.Place("pm_card_refundFail")
+	intent := f.Succeed(charge).ProviderRef
+	listed, _, err := f.Gateway.RetrieveRefund(t.Context(), f.RefundInStripe(intent, 3600))
+	require.NoError(t, err)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	f.Advance(time.Minute) // the refund fails
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+
+	finding, _, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).CompareRefund(t.Context(), listed)
+	require.NoError(t, err)
+	require.Equal(t, payments.FindingNone, finding)
+	require.Empty(t, f.Reviews())
+}
