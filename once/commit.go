@@ -58,8 +58,8 @@ type ending struct {
 }
 
 // These set how long tryBriefly waits for a lock. A waiting commit occupies a connection, which a small pool can hardly
-// spare, so the wait grows with the pool's size. It is lockWaitPerSlot times the capacity of Client.commits, up to
-// maxBriefLockWait.
+// spare. So the wait depends on the semaphore Client.commits, which has more slots in a larger pool. It is
+// lockWaitPerSlot for each slot, but at most maxBriefLockWait.
 const lockWaitPerSlot, maxBriefLockWait = 5 * time.Millisecond, 50 * time.Millisecond
 
 // run runs the transaction. If a lock that it needs is taken, the client's line (see line.go) retries it.

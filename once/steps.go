@@ -65,8 +65,9 @@ func (op *Op) checkReached() error {
 	return nil
 }
 
-// consentFor returns the time of an operator's consent for subject (see consentForName), or nil if there is none. The
-// operator has checked only what the operation asked about, so consent for one step must not apply to another.
+// consentFor returns when an operator consented to subject, which is the name of a step or of a waiver (see
+// consentForName). It returns nil if nobody has consented, or if the operation asked for consent to another subject.
+// The operator has checked only what the operation asked about, so consent for one step must not apply to another.
 func (op *Op) consentFor(subject string) *time.Time {
 	var asked string
 	if op.load(consentForName, &asked) != nil || asked != subject {

@@ -57,9 +57,11 @@ func (c *Client) wake(ctx context.Context, tx pgx.Tx, key Key) error {
 // wakeSQL wakes the operation $1. It copies the current fencing token to woken_fence. If the two are still equal when a
 // run ends, releaseSQL knows that the wake-up came during that run, and that another run is needed.
 //
-// The caller delivers an operation that has become pending. In case that delivery is lost, the operation is due for the
-// sweeper after the interval $2. The statement also sets idle_in_transaction_session_timeout, so that PostgreSQL
-// unlocks the row if this process freezes before committing.
+// If the operation becomes pending, the caller queues a job for it. In case that job is lost, the sweeper finds the
+// operation after the interval $2.
+//
+// The statement also sets idle_in_transaction_session_timeout, so that PostgreSQL unlocks the row if this process
+// freezes before committing.
 //
 // A pending operation is left alone. Its next run will read the status anyway, and may be an operator's retry, which
 // must not turn into a status check. A stuck operation loses its reason, because a handler that saw the reason could

@@ -140,9 +140,11 @@ const checkpointSQL = `
 	)
 	SELECT * FROM updated`
 
-// explain translates the error of a write under the lease. If no row was updated, the fence has rejected the write. If
-// PostgreSQL has refused the data, explain drops the unwritten checkpoint values and returns a StuckError. The write
-// that marks the operation stuck would otherwise be refused too.
+// explain translates the error of a write under the lease. If no row was updated, the lease is lost (see
+// checkpointSQL).
+//
+// If PostgreSQL has refused the data, explain returns a StuckError. It also drops the unwritten checkpoint values.
+// Otherwise the write that marks the operation stuck would include them, and be refused too.
 func (op *Op) explain(err error) error {
 	const dataException = "22" // the SQLSTATE class of JSON that jsonb refuses, such as half of a surrogate pair
 	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(pgErr.Code, dataException) {

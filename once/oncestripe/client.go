@@ -65,8 +65,8 @@ const (
 	ReasonSinceTooLate     once.Reason = "since_too_late"    // a route's start time is later than its cursor
 )
 
-// ErrAmountMismatch means that money has moved, but not the requested amount or currency. It marks the operation stuck,
-// and comes with Stripe's object.
+// ErrAmountMismatch means that Stripe has charged, authorized, refunded or created something with another amount or
+// currency than was requested. It marks the operation stuck. The error's text has the ID of Stripe's object.
 var ErrAmountMismatch = errors.New("amount mismatch")
 
 // Config configures a Client. Every field is optional.

@@ -140,9 +140,12 @@ func (ev *Events) checkCursors(ctx context.Context) ([]cursor, error) {
 
 // hold stores the report for a held cursor, and returns the cursor.
 //
-// An operator who ends the report agrees to skip the events up to the start time that it shows. If the report has
-// ended, hold therefore moves the cursor to that time, or to the route's current start time if that is earlier. If the
-// current start time is later, the cursor is still held, and gets a new report.
+// The report shows the start time that the route had when the report was stored. An operator who ends the report agrees
+// to skip the events before that time, so hold then moves the cursor there. A release may have changed the route's
+// start time in between:
+//
+//   - If the new start time is earlier, the cursor moves only as far as the new one.
+//   - If it is later, the cursor is still held after the move, and gets a new report.
 func (ev *Events) hold(ctx context.Context, tx pgx.Tx, c cursor) (cursor, error) {
 	rec := c.holdRecord()
 	op, err := ev.find(ctx, tx, rec)
