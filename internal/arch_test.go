@@ -124,7 +124,7 @@ func TestSourceRules(t *testing.T) {
 func TestPaymentsQueriesOnlyItsOwnTables(t *testing.T) {
 	t.Parallel()
 	own := strings.Fields(`charges payments captures refunds disputes payment_reviews unclaimed_intents card_attempts
-		event_bodies provider_health reconciliation_cursors`)
+		event_bodies provider_health reconciliation_cursors debts settlements orphan_disputes`)
 	var others []string
 	for _, source := range readFiles(t, ".sql") {
 		for _, m := range regexp.MustCompile(`CREATE TABLE (\w+)`).FindAllStringSubmatch(source, -1) {

@@ -115,8 +115,8 @@ func (f *Fixture) Backup() (restore func()) {
 	var save, remove, load string
 	for _, table := range []string{
 		"operations", "operation_events", "outbox_messages", "orders", "order_lines", "payments",
-		"charges", "captures", "refunds", "disputes", "payment_reviews",
-		"unclaimed_intents", "reconciliation_cursors", "once_stripe_intents", "once_stripe_scans",
+		"charges", "captures", "refunds", "disputes", "settlements", "payment_reviews",
+		"unclaimed_intents", "orphan_disputes", "reconciliation_cursors", "once_stripe_intents", "once_stripe_scans",
 		"once_stripe_cursors",
 	} {
 		save += "CREATE TABLE backup_" + table + " AS TABLE " + table + ";"
