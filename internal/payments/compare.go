@@ -150,27 +150,6 @@ func (c *Comparer) CompareDispute(ctx context.Context, d *sdk.Dispute) (Finding,
 	return FindingNone, nil
 }
 
-func (c *Comparer) openReview(ctx context.Context, r Review) error {
-	c.log.ErrorContext(ctx, "records differ from Stripe", "order", r.OrderID, "provider_ref", r.Intent, "note", r.Note)
-	return insertReview(ctx, c.pool, r)
-}
-
-// RecheckReview resolves a review if our records now match Stripe's, or if its charge ended without a payment.
-func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, err error) {
-	err = c.pool.QueryRow(ctx, `
-		SELECT EXISTS (SELECT FROM payments WHERE (provider_ref, amount, currency) = ($1, $2, $3))
-			OR EXISTS (SELECT FROM refunds WHERE (provider_ref, amount, currency, state) = ($1, $2, $3, 'succeeded'))
-			OR EXISTS (SELECT FROM charges WHERE provider_ref = $1 AND state <> 'succeeded')`,
-		r.Intent, r.Received.Amount, r.Received.Currency).Scan(&resolved)
-	if err != nil {
-		return false, fmt.Errorf("rechecking the review of %s: %w", r.Intent, err)
-	}
-	if !resolved {
-		return false, nil
-	}
-	return true, resolveReview(ctx, c.pool, r.Intent)
-}
-
 // recordOrphan records a PaymentIntent as an orphan if it has funds.
 //
 // An operator may return the payment while this comparison is reading Stripe. Reopening the orphan would then let a

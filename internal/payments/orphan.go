@@ -12,14 +12,9 @@ import (
 	"once"
 	"once/oncestripe"
 	"shop/internal/payments/stripe"
-	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
-	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
 )
-
-// ReturnKind is the kind of the operation that refunds or voids an orphan payment.
-const ReturnKind = "orphan-return"
 
 // OrphanPayment is a payment or authorization at Stripe that no order can take, for example because a database
 // restore lost its order. It is resolved when the funds are returned, or when the order is retried and its charge
@@ -162,86 +157,4 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
 		})
 	}
 	return resolveOrphan(ctx, tx, intent)
-}
-
-// unfinishedReturn returns the key of the orphan's return that is not done, or "".
-func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (once.Key, error) {
-	all, err := opstore.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
-	for _, op := range all {
-		if op.State != once.Done {
-			return op.Key, nil
-		}
-	}
-	return "", err
-}
-
-// returnParams have no amount. A return refunds whatever is left, so even under a new key it cannot pay out twice.
-type returnParams struct {
-	PaymentIntent string `json:"payment_intent"`
-	ID            string `json:"id"`
-}
-
-var returns = once.NewKind[returnParams, any](ReturnKind, func(p returnParams) once.ID {
-	return once.ID{"paymentIntent": p.PaymentIntent, "returnId": p.ID}
-}).WithSubject(func(p returnParams) (string, string) { return SubjectPaymentIntent, p.PaymentIntent })
-
-// RequestReturn enqueues the refund or void of an orphan. Derive id from the request, so that a retry gets the same
-// operation. It returns an apperr.Conflict if the orphan is resolved, being adopted or already being returned.
-func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Client, intent, id string) (once.Key, error) {
-	key, err := returns.Key(returnParams{intent, id})
-	if err != nil {
-		return "", err
-	}
-	if err := checkReturnable(ctx, tx, intent, key); err != nil {
-		return "", err
-	}
-	return returns.EnqueueTx(ctx, ops, tx, returnParams{intent, id}, &once.Options{Source: opstore.SourceOperator})
-}
-
-// checkReturnable locks an orphan and checks that the return with the given key may start.
-func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key) error {
-	orphan, err := getOrphan(ctx, tx, intent, "FOR UPDATE")
-	if err != nil {
-		return err
-	}
-	if orphan.Intent == "" {
-		return apperr.New(apperr.Conflict, "Payment %s has already been returned or matched to an order.", intent)
-	}
-
-	// The orphan may have been recorded while its order was being retried. A charge that is not visible here has
-	// yet to call adoptOrphan, which will see this return.
-	charge, found, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
-	if err != nil {
-		return err
-	}
-	if found && (charge.Outcome == "" || charge.Outcome == once.Succeeded && charge.PaymentIntent == intent) {
-		return apperr.New(apperr.Conflict, "Payment %s now belongs to an order.", intent)
-	}
-
-	returning, err := unfinishedReturn(ctx, tx, intent)
-	if returning != "" && returning != key {
-		return apperr.New(apperr.Conflict, "Payment %s is already being returned.", intent)
-	}
-	return err
-}
-
-// returnOrphan voids or refunds a PaymentIntent. If Stripe refuses, the operation fails and the orphan stays open.
-func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
-	op.Adapter().AcceptAbandon() // the first request only reads, and Void or Refund does the rest
-	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveReturnedOrphan(ctx, tx, p.PaymentIntent) })
-	intent, err := track(ctx, op, func(ctx context.Context) (*sdk.PaymentIntent, once.CallInfo, error) {
-		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)
-	})
-	if err != nil {
-		return nil, oncestripe.Decide(op, err)
-	}
-	if intent.Status != sdk.PaymentIntentStatusSucceeded {
-		_, err := s.stripe.Void(ctx, op, p.PaymentIntent)
-		return nil, err
-	}
-	_, err = s.stripe.Refund(ctx, op, oncestripe.RefundParams{PaymentIntent: p.PaymentIntent, Remainder: true})
-	if f, ok := errors.AsType[*oncestripe.Failure](err); ok && f.Code == "charge_already_refunded" {
-		return nil, nil
-	}
-	return nil, err
 }
