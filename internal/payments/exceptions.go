@@ -10,42 +10,49 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// Exceptions counts the payment problems that need an operator.
+// ExceptionType names a kind of payment exception: money that needs a person although no operation is stuck. An
+// exception lasts until its cause has ended or an operator has settled it, however long that takes.
+type ExceptionType string
+
+// Exception types.
+const (
+	ExceptionDispute               ExceptionType = "dispute"
+	ExceptionReview                ExceptionType = "review"
+	ExceptionOrphan                ExceptionType = "orphan"
+	ExceptionOwedRefund            ExceptionType = "owed_refund"
+	ExceptionExpiringAuthorization ExceptionType = "expiring_authorization"
+)
+
+// Exceptions counts the open payment exceptions.
 type Exceptions struct {
-	Disputes int64 `json:"disputes"` // awaiting evidence and not past the deadline
-	Reviews  int64 `json:"reviews"`
-	Orphans  int64 `json:"orphans"`
-	// ReversedRefunds counts payments with a refund that was reversed in the last week and has not been reissued.
-	ReversedRefunds int64 `json:"reversed_refunds"`
+	Disputes    int64 `json:"disputes"` // awaiting evidence
+	Reviews     int64 `json:"reviews"`
+	Orphans     int64 `json:"orphans"`
+	OwedRefunds int64 `json:"reversed_refunds"` // payments with a Debt
 	// ExpiringAuthorizations are over five days old and have no capture or void. Most expire after seven.
 	ExpiringAuthorizations int64 `json:"expiring_authorizations"`
 	// ExpiringCursor is the ListFilter.After at which those authorizations start, or 0 if there are none.
 	ExpiringCursor int64 `json:"-"`
 }
 
-// OpenExceptions counts the unresolved exceptions.
+// ByType returns the count of every type, including those that are zero.
+func (e Exceptions) ByType() map[ExceptionType]int64 {
+	return map[ExceptionType]int64{
+		ExceptionDispute:               e.Disputes,
+		ExceptionReview:                e.Reviews,
+		ExceptionOrphan:                e.Orphans,
+		ExceptionOwedRefund:            e.OwedRefunds,
+		ExceptionExpiringAuthorization: e.ExpiringAuthorizations,
+	}
+}
+
+// OpenExceptions counts the open exceptions. It reads none that has ended.
 func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 	rows, _ := db.Query(ctx, `
 		WITH actionable_disputes AS (
 			SELECT
 			FROM disputes
 			WHERE closed_at IS NULL AND state IN ('needs_response', 'warning_needs_response')
-				AND coalesce(evidence_due_at, 'infinity') > clock_timestamp()
-		), reversals AS (
-			SELECT order_id, payment_id, sum(amount) AS amount, min(reversed_at) AS since
-			FROM refunds
-			WHERE reversed_at > (SELECT clock_timestamp() - interval '7 days')
-			GROUP BY order_id, payment_id
-		), owed AS (
-			SELECT
-			FROM reversals v
-			WHERE v.amount > (
-				-- Include reversed reissues: they are part of v.amount too, so they cancel out.
-				SELECT coalesce(sum(r.amount), 0)
-				FROM refunds r
-				WHERE r.order_id = v.order_id AND r.payment_id = v.payment_id AND r.created_at > v.since
-					AND (r.state = 'succeeded' OR r.reversed_at IS NOT NULL)
-			)
 		), expiring AS (
 			SELECT id
 			FROM payments p
@@ -55,7 +62,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 		SELECT (SELECT count(*) FROM actionable_disputes),
 			(SELECT count(*) FROM payment_reviews WHERE finalized_at IS NULL),
 			(SELECT count(*) FROM unclaimed_intents WHERE note IS NOT NULL AND finalized_at IS NULL),
-			(SELECT count(*) FROM owed),
+			(SELECT count(*) FROM debts),
 			(SELECT count(*) FROM expiring),
 			(SELECT coalesce(max(id) + 1, 0) FROM expiring)`)
 	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Exceptions])
@@ -65,7 +72,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 	return open, nil
 }
 
-// ExceptionFilter selects a page of reviews, disputes or orphans.
+// ExceptionFilter selects a page of reviews, disputes, debts or orphans.
 type ExceptionFilter struct {
 	OrderID int64 // 0 matches every order
 	// AfterAt and AfterRef are the sort time and Stripe ID of the previous page's last row, if any.

@@ -81,7 +81,7 @@ func (s *Service) SyncIntent(ctx context.Context, intent string) error {
 			return err
 		}
 	}
-	return nil
+	return s.recordRefundTimes(ctx, payment, listed)
 }
 
 func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {

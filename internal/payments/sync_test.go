@@ -99,7 +99,7 @@ func TestSyncIntent_ReversesFailedRefund(t *testing.T) {
 			require.Empty(t, f.Refunded())
 			require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds`))
 			require.Equal(t, 1, f.Messages(payments.TopicRefundFailed))
-			require.Equal(t, payments.Exceptions{ReversedRefunds: 1}, f.Exceptions())
+			require.Equal(t, payments.Exceptions{OwedRefunds: 1}, f.Exceptions())
 			f.RequireInvariants()
 
 			f.Succeed(f.RequestRefund(order, "rfd_3", 3600))
@@ -225,7 +225,7 @@ func TestSyncIntent_FollowsAPendingRefund(t *testing.T) {
 			require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds WHERE state = $1`, status))
 			require.Equal(t, refunded, f.Messages(payments.TopicRefunded))
 			require.Equal(t, 1-refunded, f.Messages(payments.TopicRefundFailed))
-			require.Zero(t, f.Exceptions())
+			require.Len(t, f.Debts(), 1-refunded)
 		})
 	}
 }

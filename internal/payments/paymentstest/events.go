@@ -148,3 +148,11 @@ func (f *Fixture) Exceptions() payments.Exceptions {
 	require.NoError(f.T, err)
 	return open
 }
+
+// Debts returns the refunds that are owed.
+func (f *Fixture) Debts() []payments.Debt {
+	f.T.Helper()
+	debts, err := payments.Debts(f.T.Context(), f.Pool, payments.ExceptionFilter{Limit: 100})
+	require.NoError(f.T, err)
+	return debts
+}

@@ -70,7 +70,7 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		"Find out who paid, then return the payment.", "/admin/payments/orphans")
 	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
 		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
-	add(e.ReversedRefunds, "refund", "refunds", "failed",
+	add(e.OwedRefunds, "refund", "refunds", "failed",
 		"Repay the customer another way.", "/admin/refunds?state=failed")
 	add(int64(o.approvals), "request needs", "requests need", "approval",
 		"Approve or reject it before it expires.", "/admin/approvals")

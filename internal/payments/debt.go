@@ -1,0 +1,92 @@
+package payments
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype/zeronull"
+	sdk "github.com/stripe/stripe-go/v76"
+
+	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// Debt is what a payment's customer is owed, because a refund was refused or has failed. It lasts until the refund is
+// reissued, charged back or settled. An abandoned refund is not owed.
+//
+// The database computes the amount; see update_debt in migrations/0038_track_payment_exceptions.sql.
+type Debt struct {
+	PaymentIntent string
+	Payment       string // public ID
+	OrderID       int64
+	Amount        money.Money // at most what the payment still holds
+	Cause         string      // why the latest refund failed
+	Since         time.Time   // when that failure was recorded
+}
+
+// selectDebts starts from debts, whatever the statistics say, because OFFSET 0 keeps each join a lookup.
+const selectDebts = `
+	SELECT p.provider_ref, p.public_id, p.order_id, (d.amount, p.currency), failure.cause, failure.at
+	FROM debts d
+	CROSS JOIN LATERAL (SELECT * FROM payments WHERE id = d.payment_id OFFSET 0) p
+	CROSS JOIN LATERAL (
+		SELECT coalesce(failure_message, 'the refund failed in Stripe') AS cause,
+			coalesce(reversed_at, finalized_at) AS at
+		FROM (SELECT * FROM refunds WHERE order_id = p.order_id OFFSET 0) r
+		WHERE payment_id = p.id AND state = 'failed'
+			AND (SELECT outcome FROM once_operations WHERE op_key = r.op_key) IS DISTINCT FROM 'canceled'
+		ORDER BY at DESC
+		LIMIT 1
+	) failure
+	WHERE `
+
+// Debts returns the refunds that are owed, newest first by Since.
+func Debts(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Debt, error) {
+	where := `(failure.at, p.provider_ref) < (@at, @ref)`
+	if f.OrderID != 0 {
+		where += ` AND d.payment_id = ANY(ARRAY(SELECT id FROM payments WHERE order_id = @order))`
+	}
+	return collectRows(ctx, db, "listing owed refunds", pgx.RowToStructByPos[Debt], selectDebts+where+`
+		ORDER BY failure.at DESC, p.provider_ref DESC
+		LIMIT @limit`, f.args())
+}
+
+// recordRefundTimes stores when Stripe created and failed a payment's refunds, if any has failed.
+//
+// A refund reissues a failed one only if it was made after the failure. Our own times cannot show that after a restore,
+// when all of the refunds are imported at once. A refund that we requested before Stripe had it keeps our time, because
+// it cannot have been meant to reissue a failure that we did not know of. The minute allows for clock skew.
+func (s *Service) recordRefundTimes(ctx context.Context, payment Payment, listed []*sdk.Refund) error {
+	if !slices.ContainsFunc(listed, stripe.Unsuccessful) {
+		return nil
+	}
+	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+		if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
+			return err
+		}
+		for _, r := range listed {
+			_, err := tx.Exec(ctx, `
+				UPDATE refunds
+				SET provider_failed_at = coalesce(provider_failed_at, @failed),
+					provider_created_at = CASE
+						WHEN op_key IS NULL OR requested_by = @recovery OR created_at - interval '1 minute' > @created
+						THEN @created::timestamptz
+					END
+				WHERE order_id = @order AND payment_id = @payment
+					AND (provider_ref = @id OR op_key = @key AND state = 'requested')`,
+				pgx.NamedArgs{
+					"order": payment.OrderID, "payment": payment.ID, "id": r.ID, "key": stripe.OperationOf(r),
+					"created": time.Unix(r.Created, 0), "failed": zeronull.Timestamptz(stripe.FailedAt(r)),
+					"recovery": actorRecovery,
+				})
+			if err != nil {
+				return fmt.Errorf("recording the times of refund %s: %w", r.ID, err)
+			}
+		}
+		return nil
+	})
+}
