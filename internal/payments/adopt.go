@@ -19,7 +19,7 @@ import (
 
 // requestAdoption arranges for a charge to record a paid or authorized PaymentIntent, which the caller has saved in
 // unclaimed_intents. If the order has no unfinished charge for it, it starts one without a card.
-// If no order can take the payment, orphanNote says why.
+// If no order can take the payment, orphanNote says why. It returns ErrNotRecorded while the charge is running.
 func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (orphanNote string, err error) {
 	order, err := c.orders.Order(ctx, pi.Metadata[stripe.MetadataOrder])
 	if apperr.KindOf(err) == apperr.NotFound {
@@ -37,6 +37,9 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (
 		}
 		charge, _, err = chargeOf(ctx, tx, pi.ID, order.PublicID, pi.Metadata[stripe.MetadataPayment])
 		if err != nil {
+			return err
+		}
+		if err := awaitCharge(charge, pi.ID); err != nil {
 			return err
 		}
 		orphanNote, err = c.startAdoption(ctx, tx, order, charge, pi)
@@ -58,8 +61,8 @@ func (c *Comparer) startAdoption(
 		return c.importAdditionalCharge(ctx, tx, order, pi)
 	case charge.OpKey == "":
 		return "", nil // the relay has yet to enqueue the first attempt
-	case charge.Outcome == "", charge.Outcome == once.Succeeded && charge.PaymentIntent == pi.ID:
-		return "", nil // a charge is in progress, or has just recorded it
+	case charge.Outcome == "":
+		return "", nil // the charge's next run will find it
 	case charge.Outcome == once.Succeeded:
 		return "duplicate of " + charge.PaymentIntent, nil
 	case !initial, charge.PaymentIntent == pi.ID:

@@ -103,14 +103,17 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 
 	result := chargeResult(p, charged, intent, err)
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		if charged.Retrieved {
+			if err := catchUp(ctx, tx, p, charged, intent); err != nil {
+				return err
+			}
+		}
 		paidAt, err := succeedCharge(ctx, tx, op.Key, result)
 		if err != nil {
 			return err
 		}
-		if charged.Retrieved {
-			if err := catchUp(ctx, tx, p, intent); err != nil {
-				return err
-			}
+		if err := syncUnclaimed(ctx, tx, history.Known); err != nil {
+			return err
 		}
 		if p.isAdditional() {
 			return s.recordAdditionalCharge(ctx, tx, p, paidAt)
@@ -119,6 +122,9 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 	})
 	op.OnFailure(func(ctx context.Context, tx pgx.Tx, cause error) error {
 		if err := failCharge(ctx, tx, op, result, cause); err != nil {
+			return err
+		}
+		if err := syncUnclaimed(ctx, tx, history.Known); err != nil {
 			return err
 		}
 		if err := s.recordChargeFailure(ctx, tx, p, cause); err != nil {

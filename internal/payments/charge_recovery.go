@@ -13,6 +13,7 @@ import (
 	"once"
 	"once/oncestripe"
 	"shop/internal/orders"
+	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 )
@@ -57,14 +58,14 @@ func wakeAdditionalCharges(ctx context.Context, tx pgx.Tx, orderID int64) error 
 
 // catchUp accounts for what happened to a PaymentIntent while it had no payment record: reconciliation may have
 // flagged it, and it may have been captured, refunded or disputed, and additional charges may be waiting for it.
-func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent *sdk.PaymentIntent) error {
-	if err := adoptOrphan(ctx, tx, intent.ID); err != nil {
+// Call it before inserting the payment, after which any orphan counts as adopted.
+func catchUp(
+	ctx context.Context, tx pgx.Tx, p ChargeParams, charged oncestripe.ChargeDetails, intent *sdk.PaymentIntent,
+) error {
+	if err := adoptOrphan(ctx, tx, intent); err != nil {
 		return err
 	}
 	if err := resolveReview(ctx, tx, intent.ID); err != nil {
-		return err
-	}
-	if err := syncOtherIntents(ctx, tx, intent); err != nil {
 		return err
 	}
 	if !p.isAdditional() {
@@ -72,15 +73,26 @@ func catchUp(ctx context.Context, tx pgx.Tx, p ChargeParams, intent *sdk.Payment
 			return err
 		}
 	}
-	if stripe.LatestCharge(intent).Disputed {
-		if err := RequestSync(ctx, tx, TopicSyncDispute, SyncRequest{PaymentIntent: intent.ID}); err != nil {
+
+	// The charge read an adopted PaymentIntent before it checkpointed the ID. Until the checkpoint, an event without our
+	// metadata may have been ignored, so everything is read again. Otherwise intent shows what needs a sync.
+	charge := stripe.LatestCharge(intent)
+	var topics []outbox.Topic
+	if p.Capture == CaptureManual && (charged.Adopted || isFinal(intent)) {
+		topics = append(topics, TopicSyncAuthorization)
+	}
+	if charged.Adopted || charge.Disputed {
+		topics = append(topics, TopicSyncDispute)
+	}
+	if charged.Adopted || charge.AmountRefunded > 0 {
+		topics = append(topics, TopicSyncIntent)
+	}
+	for _, topic := range topics {
+		if err := publish(ctx, tx, topic, p.OrderID, SyncRequest{PaymentIntent: intent.ID}); err != nil {
 			return err
 		}
 	}
-	if p.Capture == CaptureManual && intent.Status == sdk.PaymentIntentStatusSucceeded {
-		return requestAuthorizationSync(ctx, tx, p.OrderID, intent.ID)
-	}
-	return requestRefundSync(ctx, tx, p.OrderID, intent)
+	return nil
 }
 
 // handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
@@ -109,6 +121,9 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 		Reason: ReasonAmountMismatch, Err: errors.New(review.Note),
 		OnCommit: func(ctx context.Context, tx pgx.Tx) error {
 			if err := insertReview(ctx, tx, review); err != nil {
+				return err
+			}
+			if err := RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: intent.ID}); err != nil {
 				return err
 			}
 			return s.orders.MarkNeedsReview(ctx, tx, p.OrderID)

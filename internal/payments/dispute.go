@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
 	sdk "github.com/stripe/stripe-go/v76"
 
-	"once"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -28,8 +27,9 @@ const (
 // Dispute is a chargeback or inquiry against a payment.
 type Dispute struct {
 	ID            string // Stripe's ID
-	OrderID       int64
-	Payment       string // public ID
+	OrderID       int64  // 0 if the PaymentIntent has no payment
+	Payment       string // public ID; empty in that case
+	PaymentIntent string
 	Amount        money.Money
 	Reason        string
 	State         string // Stripe's status, such as "needs_response", "won" or "lost"
@@ -71,46 +71,30 @@ type DisputeChanged struct {
 	Transition    int    `json:"transition"` // how often the dispute has had this state before
 }
 
-// SyncDispute records a dispute's current state at Stripe. It returns ErrNotRecorded while the disputed charge is
-// still in progress.
+// SyncDispute records the current state of a dispute at Stripe, or of all of a PaymentIntent's. Retry after
+// ErrNotRecorded.
 func (s *Service) SyncDispute(ctx context.Context, r SyncRequest) error {
-	if r.Dispute == "" {
-		return s.gateway.DisputesOf(ctx, r.PaymentIntent, func(d *sdk.Dispute) error {
-			return s.SyncDispute(ctx, SyncRequest{PaymentIntent: r.PaymentIntent, Dispute: d.ID})
-		})
-	}
-
-	payment, found, err := PaymentByIntent(ctx, s.pool, r.PaymentIntent)
-	if err != nil {
+	payment, found, err := s.paymentToSync(ctx, r.PaymentIntent)
+	if err != nil || !found {
 		return err
 	}
-	if !found {
-		return s.unmatchedDispute(ctx, r)
-	}
-
 	fetchedAt, err := postgres.Now(ctx, s.pool)
 	if err != nil {
 		return err
+	}
+	record := func(d *sdk.Dispute) error {
+		return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+			return s.recordDispute(ctx, tx, payment, d, fetchedAt)
+		})
+	}
+	if r.Dispute == "" {
+		return s.gateway.DisputesOf(ctx, r.PaymentIntent, record)
 	}
 	dispute, _, err := s.gateway.RetrieveDispute(ctx, r.Dispute)
 	if err != nil {
 		return err
 	}
-	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
-		return s.recordDispute(ctx, tx, payment, dispute, fetchedAt)
-	})
-}
-
-func (s *Service) unmatchedDispute(ctx context.Context, r SyncRequest) error {
-	charge, _, err := chargeByIntent(ctx, s.pool, r.PaymentIntent)
-	if err != nil {
-		return err
-	}
-	if charge.State == ChargeRequested || charge.Outcome == once.Succeeded { // it may have only just succeeded
-		return fmt.Errorf("syncing dispute %s: %w", r.Dispute, ErrNotRecorded)
-	}
-	s.log.ErrorContext(ctx, "dispute matches no payment", "dispute", r.Dispute, "payment_intent", r.PaymentIntent)
-	return nil
+	return record(dispute)
 }
 
 // recordDispute stores d unless a later fetch has been stored already, and publishes a change of status.
@@ -172,15 +156,29 @@ func (s *Service) recordDispute(
 	return nil
 }
 
+// allDisputes is a table of the disputes of payments and orphans. It omits the rows that remain when 0.5.0 adopts an
+// orphan.
+const allDisputes = `(
+	SELECT provider_ref, order_id, (SELECT public_id FROM payments WHERE id = d.payment_id) AS payment,
+		(SELECT provider_ref FROM payments WHERE id = d.payment_id) AS payment_intent,
+		amount, currency, reason, state, evidence_due_at, opened_at, closed_at
+	FROM disputes d
+	UNION ALL
+	SELECT provider_ref, 0::bigint, ''::text, payment_intent,
+		amount, currency, reason, state, evidence_due_at, opened_at, closed_at
+	FROM orphan_disputes d
+	WHERE NOT EXISTS (SELECT FROM payments WHERE provider_ref = d.payment_intent OFFSET 0)
+) all_disputes`
+
 const selectDisputes = `
-	SELECT provider_ref, order_id, (SELECT public_id FROM payments WHERE id = d.payment_id), (amount, currency),
-		reason, state, evidence_due_at, opened_at, closed_at
-	FROM disputes d`
+	SELECT provider_ref, order_id, payment, payment_intent, (amount, currency), reason, state,
+		evidence_due_at, opened_at, closed_at
+	FROM ` + allDisputes
 
 // DisputesByOrder returns the open and closed disputes of the given orders' payments, by order number.
 func DisputesByOrder(ctx context.Context, db postgres.DB, orderIDs ...int64) (map[int64]Disputes, error) {
 	all, err := collectRows(ctx, db, "reading disputes", pgx.RowToStructByPos[Dispute], selectDisputes+`
-		WHERE order_id = ANY($1)
+		WHERE order_id = ANY($1) AND order_id <> 0
 		ORDER BY opened_at DESC, provider_ref DESC`, orderIDs)
 	byOrder := map[int64]Disputes{}
 	for _, d := range all {
@@ -189,7 +187,8 @@ func DisputesByOrder(ctx context.Context, db postgres.DB, orderIDs ...int64) (ma
 	return byOrder, err
 }
 
-// OrderDisputes returns open and closed disputes, newest first by OpenedAt.
+// OrderDisputes returns open and closed disputes, newest first by OpenedAt. Without f.OrderID, it includes those of
+// orphans.
 func OrderDisputes(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Dispute, error) {
 	return collectRows(ctx, db, "listing disputes", pgx.RowToStructByPos[Dispute], selectDisputes+`
 		WHERE (@order::bigint = 0 OR order_id = @order) AND (opened_at, provider_ref) < (@at, @ref)
@@ -200,5 +199,5 @@ func OrderDisputes(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Di
 // SampleOpenDisputes returns the IDs of up to limit open disputes, chosen at random.
 func SampleOpenDisputes(ctx context.Context, db postgres.DB, limit int) ([]string, error) {
 	return collectRows(ctx, db, "sampling open disputes", pgx.RowTo[string],
-		`SELECT provider_ref FROM disputes WHERE closed_at IS NULL ORDER BY random() LIMIT $1`, limit)
+		`SELECT provider_ref FROM `+allDisputes+` WHERE closed_at IS NULL ORDER BY random() LIMIT $1`, limit)
 }

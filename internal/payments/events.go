@@ -154,7 +154,8 @@ func (s *Events) store(ctx context.Context, source string, e stripe.Event) error
 	return err
 }
 
-// apply requests the sync that e calls for. It returns once.ErrNotFound if e matches no charge.
+// apply requests the sync that e calls for. It returns once.ErrNotFound if e is ours, but matches no charge and no known
+// PaymentIntent.
 func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventResult, error) {
 	object, _, _ := strings.Cut(e.Type, ".")
 	if e.PaymentIntent == "" || !slices.Contains([]string{"payment_intent", "charge", "refund"}, object) {
@@ -165,26 +166,49 @@ func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventRes
 	}
 
 	charge, found, err := chargeOf(ctx, tx, e.PaymentIntent, e.Order, e.Payment)
-	switch {
+	if err != nil {
+		return EventResult{}, err
+	}
+	if found {
+		return EventResult{Charge: charge.OpKey}, routeEvent(ctx, tx, e, charge)
+	}
+
+	// A dispute, or a refund made in Stripe, has none of our metadata. Only its PaymentIntent shows that it is ours.
+	switch unclaimed, err := getOrphan(ctx, tx, e.PaymentIntent); {
 	case err != nil:
 		return EventResult{}, err
-	case !found && e.Installation == "":
+	case unclaimed.Intent != "":
+		topic, request := syncFor(e)
+		return EventResult{Orphan: true}, RequestSync(ctx, tx, cmp.Or(topic, TopicSyncIntent), request)
+	case e.Installation == "":
 		return EventResult{Ignored: true}, nil // another application uses the account
-	case !found:
-		return EventResult{}, once.ErrNotFound
 	}
-	return EventResult{Charge: charge.OpKey}, routeEvent(ctx, tx, e, charge)
+	return EventResult{}, once.ErrNotFound
+}
+
+// syncFor returns the sync for an event about a dispute or a refund. For any other event, the topic is empty.
+func syncFor(e stripe.Event) (outbox.Topic, SyncRequest) {
+	switch {
+	case strings.HasPrefix(e.Type, "charge.dispute."):
+		return TopicSyncDispute, SyncRequest{PaymentIntent: e.PaymentIntent, Dispute: e.Object}
+	case strings.Contains(e.Type, "refund"):
+		return TopicSyncIntent, SyncRequest{PaymentIntent: e.PaymentIntent}
+	}
+	return "", SyncRequest{PaymentIntent: e.PaymentIntent}
+}
+
+// authorizationEnds are the types of event that say that an authorization was captured, voided or has expired.
+var authorizationEnds = []string{
+	"payment_intent.succeeded", "payment_intent.canceled", "charge.captured", "charge.expired",
 }
 
 // routeEvent requests a sync of the part of charge that e is about.
 func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge Charge) error {
-	var topic outbox.Topic
-	request := SyncRequest{PaymentIntent: e.PaymentIntent}
+	topic, request := syncFor(e)
 	switch {
-	case strings.HasPrefix(e.Type, "charge.dispute."):
-		topic, request.Dispute = TopicSyncDispute, e.Object
-	case strings.Contains(e.Type, "refund"):
-		topic = TopicSyncIntent
+	case topic != "":
+	case charge.Capture == CaptureManual && slices.Contains(authorizationEnds, e.Type):
+		topic = TopicSyncAuthorization // a status check would be lost if the charge recorded the authorization first
 	case charge.State == ChargeStuck,
 		charge.PaymentIntent != e.PaymentIntent && (charge.PaymentIntent != "" || charge.Outcome != ""):
 		topic = TopicSyncIntent // a status check would not read this PaymentIntent
@@ -238,7 +262,7 @@ func (s *Events) Recheck(ctx context.Context, tx pgx.Tx, event once.Operation) (
 		return "", fmt.Errorf("decoding event %s: %w", event.Key, err)
 	}
 	result, err := s.apply(ctx, tx, e)
-	if result.Ignored || errors.Is(err, once.ErrNotFound) {
+	if result.Ignored || result.Orphan || errors.Is(err, once.ErrNotFound) {
 		return "", apperr.New(apperr.Conflict, "Event %s does not match any charge.", e.ID)
 	}
 	return result.Charge, err

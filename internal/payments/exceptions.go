@@ -51,7 +51,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 	rows, _ := db.Query(ctx, `
 		WITH actionable_disputes AS (
 			SELECT
-			FROM disputes
+			FROM `+allDisputes+`
 			WHERE closed_at IS NULL AND state IN ('needs_response', 'warning_needs_response')
 		), expiring AS (
 			SELECT id
@@ -61,7 +61,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 		)
 		SELECT (SELECT count(*) FROM actionable_disputes),
 			(SELECT count(*) FROM payment_reviews WHERE finalized_at IS NULL),
-			(SELECT count(*) FROM unclaimed_intents WHERE note IS NOT NULL AND finalized_at IS NULL),
+			(SELECT count(*) FROM unclaimed_intents u WHERE `+isOpenOrphan+`),
 			(SELECT count(*) FROM debts),
 			(SELECT count(*) FROM expiring),
 			(SELECT coalesce(max(id) + 1, 0) FROM expiring)`)

@@ -16,145 +16,156 @@ import (
 	"shop/internal/platform/postgres"
 )
 
+// OrphanState says what has become of an orphan. See "Payment exceptions" in docs/architecture.md.
+type OrphanState string
+
+// Orphan states. The empty state is that of a PaymentIntent which has never been an orphan.
+const (
+	OrphanOpen     OrphanState = "open"     // Stripe holds money that no order has taken
+	OrphanReturned OrphanState = "returned" // refunded, voided or charged back; it reopens if a refund fails
+	OrphanAdopted  OrphanState = "adopted"  // a charge has recorded it as a payment; final
+	OrphanSettled  OrphanState = "settled"  // an operator has stated that nothing is owed
+)
+
+// orphanState is the OrphanState of the row u of unclaimed_intents. It is derived and not stored, because 0.5.0 writes
+// only note and finalized_at.
+const orphanState = `CASE
+	WHEN u.note IS NULL THEN ''
+	WHEN EXISTS (SELECT FROM payments WHERE provider_ref = u.provider_ref OFFSET 0) THEN 'adopted'
+	WHEN u.finalized_at IS NULL THEN 'open'
+	WHEN EXISTS (SELECT FROM settlements WHERE provider_ref = u.provider_ref AND undone_at IS NULL OFFSET 0)
+		THEN 'settled'
+	ELSE 'returned'
+END`
+
+// isOpenOrphan repeats the condition of the index unclaimed_intents_open, so that the index is used.
+const isOpenOrphan = `u.note IS NOT NULL AND u.finalized_at IS NULL AND ` + orphanState + ` = 'open'`
+
 // OrphanPayment is a payment or authorization at Stripe that no order can take, for example because a database
-// restore lost its order. It is resolved when the funds are returned, or when the order is retried and its charge
-// adopts the payment. A lock on the orphan's row keeps both from happening.
-//
-// It is stored as a row of unclaimed_intents that has a note.
+// restore lost its order. Returning, adopting and settling it all lock its row, so only one of them happens.
 type OrphanPayment struct {
 	Intent        string // PaymentIntent ID
 	Payment       string // public ID from the metadata, if any; the payment may not exist
 	OrderPublicID string // likewise
-	Amount        money.Money
+	State         OrphanState
+	Amount        money.Money // captured or authorized
+	Held          money.Money // the part of Amount that has not been refunded or charged back
+	Uncaptured    bool
+	Disputed      bool      // it has an open dispute
 	Note          string    // why it is an orphan
 	CreatedAt     time.Time // at Stripe
 	SeenAt        time.Time
 }
 
-const selectOpenOrphans = `
-	SELECT provider_ref, payment, order_public_id, (amount, currency), note, created_at, seen_at
-	FROM unclaimed_intents
-	WHERE note IS NOT NULL AND finalized_at IS NULL `
+// selectOrphans has defaults for a row that is not an orphan, and for one that 0.5.0 wrote.
+const selectOrphans = `
+	SELECT provider_ref, payment, order_public_id, ` + orphanState + `,
+		(coalesce(amount, 0), coalesce(currency, '')), (coalesce(held, amount, 0), coalesce(currency, '')),
+		coalesce(uncaptured, note LIKE '%(uncaptured)', false),
+		EXISTS (SELECT FROM orphan_disputes WHERE payment_intent = u.provider_ref AND closed_at IS NULL OFFSET 0),
+		coalesce(note, ''), coalesce(created_at, seen_at), seen_at
+	FROM unclaimed_intents u
+	WHERE `
 
-// OrphanPayments returns the unresolved orphans, newest first by SeenAt. It ignores f.OrderID.
+// OrphanPayments returns the open orphans, newest first by SeenAt. It ignores f.OrderID.
 func OrphanPayments(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]OrphanPayment, error) {
-	return collectRows(ctx, db, "listing orphans", pgx.RowToStructByPos[OrphanPayment], selectOpenOrphans+`
+	return collectRows(ctx, db, "listing orphans", pgx.RowToStructByPos[OrphanPayment], selectOrphans+isOpenOrphan+`
 			AND (seen_at, provider_ref) < (@at, @ref)
 		ORDER BY seen_at DESC, provider_ref DESC
 		LIMIT @limit`, f.args())
 }
 
-// OpenOrphan returns the amount of an unresolved orphan, or zero if the PaymentIntent is not one.
+// OpenOrphan returns the amount of an open orphan, or zero if the PaymentIntent is not one.
 func OpenOrphan(ctx context.Context, db postgres.DB, intent string) (money.Money, error) {
-	orphan, err := getOrphan(ctx, db, intent, "")
-	return orphan.Amount, err
+	orphan, err := getOrphan(ctx, db, intent)
+	return orphan.openAmount(), err
 }
 
 // LockOrphan is like OpenOrphan, and locks the orphan until tx ends.
 func LockOrphan(ctx context.Context, tx pgx.Tx, intent string) (money.Money, error) {
-	orphan, err := getOrphan(ctx, tx, intent, "FOR UPDATE")
-	return orphan.Amount, err
+	orphan, err := lockOrphan(ctx, tx, intent)
+	return orphan.openAmount(), err
 }
 
-func getOrphan(ctx context.Context, db postgres.DB, intent, locking string) (OrphanPayment, error) {
+func (o OrphanPayment) openAmount() money.Money {
+	if o.State != OrphanOpen {
+		return money.Money{}
+	}
+	return o.Amount
+}
+
+// getOrphan returns a PaymentIntent's row of unclaimed_intents in any state, or the zero value if it has none.
+func getOrphan(ctx context.Context, db postgres.DB, intent string) (OrphanPayment, error) {
 	orphan, _, err := firstRow(collectRows(ctx, db, "reading orphan "+intent, pgx.RowToStructByPos[OrphanPayment],
-		selectOpenOrphans+`AND provider_ref = $1 `+locking, intent))
+		selectOrphans+`provider_ref = $1`, intent))
 	return orphan, err
 }
 
-// LostOrder is what was paid for an order that no longer exists.
-type LostOrder struct {
-	Amount   money.Money // of the unresolved orphans or, if there are none, of the returned ones
-	Returned bool
+// lockOrphan locks a row and then reads it like getOrphan. A single statement would miss the payment or settlement of
+// the transaction for which it has waited.
+func lockOrphan(ctx context.Context, tx pgx.Tx, intent string) (OrphanPayment, error) {
+	tag, err := tx.Exec(ctx, `SELECT FROM unclaimed_intents WHERE provider_ref = $1 FOR UPDATE`, intent)
+	if err != nil {
+		return OrphanPayment{}, fmt.Errorf("locking orphan %s: %w", intent, err)
+	}
+	if tag.RowsAffected() == 0 {
+		return OrphanPayment{}, nil
+	}
+	return getOrphan(ctx, tx, intent)
 }
 
-// FindLostOrder sums the orphans that name an order. The order must not exist: only then was a resolved orphan
-// returned and not adopted.
+// LostOrder is what was paid for an order, but never recorded as its payment.
+type LostOrder struct {
+	Amount money.Money // of the orphans in State
+	State  OrphanState // the first of OrphanOpen, OrphanSettled and OrphanReturned that any of its orphans has
+}
+
+// FindLostOrder sums the orphans that name an order and have not been adopted. The order need not exist.
 func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_ LostOrder, found bool, _ error) {
 	return firstRow(collectRows(ctx, db, "finding the orphans of "+orderPublicID, pgx.RowToStructByPos[LostOrder], `
-		SELECT (sum(amount)::bigint, currency), finalized_at IS NOT NULL AS returned
-		FROM unclaimed_intents
-		WHERE order_public_id = $1 AND note IS NOT NULL
-		GROUP BY returned, currency
-		ORDER BY returned`, orderPublicID))
+		SELECT (sum(amount)::bigint, currency), state
+		FROM unclaimed_intents u, LATERAL (SELECT `+orphanState+` AS state) s
+		WHERE order_public_id = $1 AND note IS NOT NULL AND state <> 'adopted'
+		GROUP BY state, currency
+		ORDER BY array_position('{open,settled,returned}', state)`, orderPublicID))
 }
 
-// orphanResolvedAt returns when an orphan was resolved. It returns nil if the orphan is open, or if there is none.
-func orphanResolvedAt(ctx context.Context, db postgres.DB, intent string) (*time.Time, error) {
-	resolvedAt, _, err := firstRow(collectRows(ctx, db, "reading orphan "+intent, pgx.RowTo[*time.Time],
-		`SELECT finalized_at FROM unclaimed_intents WHERE provider_ref = $1`, intent))
-	return resolvedAt, err
-}
-
-// upsertOrphan records an orphan, or reopens one whose refund has failed. resolvedAt is what orphanResolvedAt returned
-// before the caller asked Stripe for the payment's funds. If the orphan has been resolved since then, Stripe's answer
-// may be out of date, so upsertOrphan changes nothing and returns false.
-func upsertOrphan(
-	ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent, note string, resolvedAt *time.Time,
-) (recorded bool, _ error) {
-	tag, err := db.Exec(ctx, `
-		INSERT INTO unclaimed_intents AS u (provider_ref, payment, order_public_id, amount, currency, note, created_at)
-		VALUES ($1, $2, $3, $4, $5, $6, $7)
-		ON CONFLICT (provider_ref) DO UPDATE
-		SET (order_public_id, amount, currency, note, created_at) = ($3, $4, $5, $6, $7), finalized_at = NULL,
-			seen_at = CASE WHEN u.note IS NULL THEN excluded.seen_at ELSE u.seen_at END
-		WHERE u.finalized_at IS NULL OR u.finalized_at = $8`,
-		pi.ID, postgres.CleanText(pi.Metadata[stripe.MetadataPayment]),
-		postgres.CleanText(pi.Metadata[stripe.MetadataOrder]),
-		pi.AmountReceived+pi.AmountCapturable, pi.Currency, note, time.Unix(pi.Created, 0), resolvedAt)
-	if err != nil {
-		return false, fmt.Errorf("recording orphan %s: %w", pi.ID, err)
-	}
-	return tag.RowsAffected() == 1, nil
-}
-
-func resolveOrphan(ctx context.Context, db postgres.DB, intent string) error {
-	_, err := db.Exec(ctx, `
-		UPDATE unclaimed_intents
-		SET finalized_at = clock_timestamp()
-		WHERE provider_ref = $1 AND note IS NOT NULL AND finalized_at IS NULL`, intent)
-	if err != nil {
-		return fmt.Errorf("resolving orphan %s: %w", intent, err)
-	}
-	return nil
-}
-
-// resolveReturnedOrphan resolves an orphan whose funds Stripe has shown as returned, and requests another comparison.
-//
-// A refund can fail between the caller's request to Stripe and this commit. The sync for that failure may then run
-// while the orphan is still open, and change nothing. The new comparison begins after the commit, and reopens the
-// orphan. Without it, we would keep the customer's money and nobody would be told.
-func resolveReturnedOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
-	if err := resolveOrphan(ctx, tx, intent); err != nil {
+// adoptOrphan resolves a PaymentIntent's orphan, if it has one, in the transaction that records its payment. Its error
+// makes the charge wait or fail if the orphan is not open to adoption. intent is what the charge has read.
+func adoptOrphan(ctx context.Context, tx pgx.Tx, intent *sdk.PaymentIntent) error {
+	orphan, err := lockOrphan(ctx, tx, intent.ID)
+	if err != nil || orphan.Intent == "" {
 		return err
 	}
-	return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: intent})
-}
-
-// adoptOrphan resolves a PaymentIntent's orphan, if it has one, in the transaction that records its payment.
-// Its error makes the charge wait for a return that is in progress, and fail after one that has succeeded.
-func adoptOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
-	resolved, err := collectRows(ctx, tx, "locking orphan "+intent, pgx.RowTo[bool], `
-		SELECT finalized_at IS NOT NULL
-		FROM unclaimed_intents
-		WHERE provider_ref = $1 AND note IS NOT NULL
-		FOR UPDATE`, intent)
-	if len(resolved) == 0 {
-		return err
-	}
-	returning, err := unfinishedReturn(ctx, tx, intent)
+	returning, err := unfinishedReturn(ctx, tx, intent.ID)
 	if err != nil {
 		return err
 	}
-	switch {
+	wait := func(why string) error {
+		return &once.SnoozeError{After: 10 * time.Second, Reason: ReasonProcessing, Err: errors.New(why)}
+	}
+
+	switch charge := stripe.LatestCharge(intent); {
 	case returning != "":
-		return &once.SnoozeError{
-			After: 10 * time.Second, Reason: ReasonProcessing, Err: errors.New("an operator is returning the payment"),
-		}
-	case resolved[0]:
+		return wait("an operator is returning the payment")
+	case orphan.State == OrphanReturned && (charge.Refunded || charge.Disputed):
 		return once.Cancel(&oncestripe.Failure{
 			Code: "payment_returned", Detail: "an operator returned the payment while it had no order",
 		})
+	case orphan.State == OrphanReturned:
+		// Either the charge read Stripe before the return, or the refund has failed and its sync has yet to reopen the
+		// orphan. Failing now would ask the customer to pay again, and the next attempt would find this PaymentIntent.
+		return wait("the payment is recorded as returned, but Stripe did not show that; run shop reconcile --all")
 	}
-	return resolveOrphan(ctx, tx, intent)
+
+	// The sync that follows the adoption records the disputes as the payment's.
+	_, err = tx.Exec(ctx, `
+		WITH moved AS (DELETE FROM orphan_disputes WHERE payment_intent = $1)
+		UPDATE unclaimed_intents
+		SET finalized_at = clock_timestamp()
+		WHERE provider_ref = $1 AND note IS NOT NULL`, intent.ID)
+	if err != nil {
+		return fmt.Errorf("adopting orphan %s: %w", intent.ID, err)
+	}
+	return nil
 }

@@ -11,14 +11,15 @@ import (
 	"once/oncestripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
+	"shop/internal/platform/postgres"
 )
 
 // ReturnKind is the kind of the operation that refunds or voids an orphan payment.
 const ReturnKind = "orphan-return"
 
 // unfinishedReturn returns the key of the orphan's return that is not done, or "".
-func unfinishedReturn(ctx context.Context, tx pgx.Tx, intent string) (once.Key, error) {
-	all, err := opstore.NewQueries(tx).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
+func unfinishedReturn(ctx context.Context, db postgres.DB, intent string) (once.Key, error) {
+	all, err := opstore.NewQueries(db).OfKind(ctx, ReturnKind, SubjectPaymentIntent, intent)
 	for _, op := range all {
 		if op.State != once.Done {
 			return op.Key, nil
@@ -52,12 +53,13 @@ func RequestReturn(ctx context.Context, tx pgx.Tx, ops *once.Client, intent, id 
 
 // checkReturnable locks an orphan and checks that the return with the given key may start.
 func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key) error {
-	orphan, err := getOrphan(ctx, tx, intent, "FOR UPDATE")
+	orphan, err := lockOrphan(ctx, tx, intent)
 	if err != nil {
 		return err
 	}
-	if orphan.Intent == "" {
-		return apperr.New(apperr.Conflict, "Payment %s has already been returned or matched to an order.", intent)
+	if orphan.State != OrphanOpen {
+		return apperr.New(apperr.Conflict,
+			"Payment %s has already been returned, settled or matched to an order.", intent)
 	}
 
 	// The orphan may have been recorded while its order was being retried. A charge that is not visible here has
@@ -80,20 +82,33 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 // returnOrphan voids or refunds a PaymentIntent. If Stripe refuses, the operation fails and the orphan stays open.
 func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams) (any, error) {
 	op.Adapter().AcceptAbandon() // the first request only reads, and Void or Refund does the rest
-	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveReturnedOrphan(ctx, tx, p.PaymentIntent) })
 	intent, err := track(ctx, op, func(ctx context.Context) (*sdk.PaymentIntent, once.CallInfo, error) {
 		return s.gateway.RetrieveIntent(ctx, p.PaymentIntent)
 	})
 	if err != nil {
 		return nil, oncestripe.Decide(op, err)
 	}
-	if intent.Status != sdk.PaymentIntentStatusSucceeded {
-		_, err := s.stripe.Void(ctx, op, p.PaymentIntent)
+	if err := s.voidOrRefund(ctx, op, intent); err != nil {
 		return nil, err
 	}
-	_, err = s.stripe.Refund(ctx, op, oncestripe.RefundParams{PaymentIntent: p.PaymentIntent, Remainder: true})
-	if f, ok := errors.AsType[*oncestripe.Failure](err); ok && f.Code == "charge_already_refunded" {
-		return nil, nil
+
+	// Our refund's success does not show that nothing is left, because an earlier partial refund may have failed.
+	left, err := s.comparer.readFunds(ctx, intent)
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		_, err := recordFunds(ctx, tx, left, "")
+		return err
+	})
+	return nil, oncestripe.Decide(op, err)
+}
+
+func (s *Service) voidOrRefund(ctx context.Context, op *once.Op, intent *sdk.PaymentIntent) error {
+	if intent.Status != sdk.PaymentIntentStatusSucceeded {
+		_, err := s.stripe.Void(ctx, op, intent.ID)
+		return err
 	}
-	return nil, err
+	_, err := s.stripe.Refund(ctx, op, oncestripe.RefundParams{PaymentIntent: intent.ID, Remainder: true})
+	if f, ok := errors.AsType[*oncestripe.Failure](err); ok && f.Code == "charge_already_refunded" {
+		return nil
+	}
+	return err
 }

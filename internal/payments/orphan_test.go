@@ -3,6 +3,7 @@ package payments_test
 import (
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -161,8 +162,9 @@ func TestReturnOrphan_RefundDuringAComparisonStaysResolved(t *testing.T) {
 	returnKey, err := requestReturn(f, intent, "act_1")
 	require.NoError(t, err)
 
+	var returned atomic.Bool
 	f.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
-		if r.URL.Path == "/v1/disputes" { // the comparison has already listed the refunds, and found none
+		if r.URL.Path == "/v1/disputes" && !returned.Swap(true) { // the comparison has already found no refunds
 			f.Succeed(returnKey)
 		}
 		return false
@@ -212,11 +214,11 @@ func TestOrphan_ReopensIfItsRefundFailsBeforeItIsResolved(t *testing.T) {
 			f := paymentstest.New(t)
 			intent := f.PayInStripe("payment_method=pm_card_refundFail")
 			require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+			afterNextResponse(f, "GET /v1/disputes", func() { // the last request before the commit
+				f.Sim(http.MethodPost, "/_sim/clock", map[string]any{"advance": "1m"}, nil) // the refund fails
+				f.Notify("refund.updated", intent)
+			})
 			resolve(f, intent)
-			require.Empty(t, f.Orphans())
-
-			f.Advance(time.Minute) // the refund fails; no event follows, as if it had been handled already
-			f.RunSyncs()
 			require.Len(t, f.Orphans(), 1)
 		})
 	}

@@ -63,19 +63,21 @@ type Config struct {
 
 // Service runs payment operations and syncs changes from Stripe. It is safe for concurrent use.
 type Service struct {
-	pool    *pgxpool.Pool
-	ops     *once.Client
-	orders  *orders.Store
-	gateway *stripe.Gateway
-	stripe  *oncestripe.Client
-	log     *slog.Logger
+	pool     *pgxpool.Pool
+	ops      *once.Client
+	orders   *orders.Store
+	gateway  *stripe.Gateway
+	stripe   *oncestripe.Client
+	comparer *Comparer
+	log      *slog.Logger
 }
 
 // NewService returns a Service.
 func NewService(c Config) *Service {
+	log := cmp.Or(c.Log, slog.Default())
 	return &Service{
 		pool: c.Pool, ops: c.Ops, orders: c.Orders, gateway: c.Gateway, stripe: c.Gateway.Client(),
-		log: cmp.Or(c.Log, slog.Default()),
+		comparer: NewComparer(c.Pool, c.Ops, c.Gateway, log), log: log,
 	}
 }
 

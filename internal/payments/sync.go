@@ -12,7 +12,6 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"once/oncestripe"
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -56,17 +55,14 @@ func requestAuthorizationSync(ctx context.Context, tx pgx.Tx, orderID int64, int
 }
 
 // SyncIntent brings our records of a PaymentIntent up to date. If it has a payment, SyncIntent advances our unfinished
-// refunds, imports unknown ones, and reverses those that failed after succeeding. Otherwise [Comparer.CompareIntent]
-// has it adopted or recorded as an orphan.
+// refunds, imports unknown ones, and reverses those that failed after succeeding. Otherwise it has the PaymentIntent
+// adopted or recorded as an orphan.
 //
 // Retry after ErrNotRecorded or once.ErrLeaseHeld.
 func (s *Service) SyncIntent(ctx context.Context, intent string) error {
-	payment, found, err := PaymentByIntent(ctx, s.pool, intent)
-	if err != nil {
+	payment, found, err := s.paymentToSync(ctx, intent)
+	if err != nil || !found {
 		return err
-	}
-	if !found {
-		return s.compareUnrecorded(ctx, intent)
 	}
 
 	listed, _, err := s.gateway.RefundsOf(ctx, intent)
@@ -82,27 +78,6 @@ func (s *Service) SyncIntent(ctx context.Context, intent string) error {
 		}
 	}
 	return s.recordRefundTimes(ctx, payment, listed)
-}
-
-func (s *Service) compareUnrecorded(ctx context.Context, intent string) error {
-	pi, _, err := s.gateway.RetrieveIntent(ctx, intent)
-	if oncestripe.IsNotFound(err) || err == nil && s.gateway.IsForeign(pi) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	comparer := NewComparer(s.pool, s.ops, s.gateway, s.log)
-	if finding, err := comparer.CompareIntent(ctx, pi); err != nil || finding != FindingNone {
-		return err
-	}
-
-	// It may be an orphan whose funds were returned in Stripe's dashboard.
-	orphan, err := getOrphan(ctx, s.pool, intent, "")
-	if orphan.Intent != "" {
-		_, err = comparer.RecheckOrphan(ctx, intent)
-	}
-	return err
 }
 
 func (s *Service) syncRefund(ctx context.Context, payment Payment, remote *sdk.Refund) error {
@@ -197,9 +172,9 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 }
 
 // SyncAuthorization records an authorization that Stripe shows as captured, voided or expired. If we have requested
-// a capture or void, that operation records it. Retry after once.ErrLeaseHeld.
+// a capture or void, that operation records it. Retry after ErrNotRecorded or once.ErrLeaseHeld.
 func (s *Service) SyncAuthorization(ctx context.Context, intent string) error {
-	payment, _, err := PaymentByIntent(ctx, s.pool, intent)
+	payment, _, err := s.paymentToSync(ctx, intent)
 	if err != nil || payment.State != PaymentAuthorized {
 		return err
 	}

@@ -172,21 +172,17 @@ func TestSyncDispute_PublishesEachChangeOnce(t *testing.T) {
 	require.Equal(t, 1, f.Messages(payments.TopicDisputeClosed))
 }
 
-func TestSyncDispute_WaitsOnlyForUnfinishedCharge(t *testing.T) {
+func TestSyncDispute_BeforePaymentIsRecorded(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	_, key := f.Place("pm_card_createDispute")
+	order, key := f.Place("pm_card_createDispute")
 	intent := f.LoseResponse(key, paymentstest.ConfirmIntent).ProviderRef
-	request := payments.SyncRequest{PaymentIntent: intent, Dispute: f.DisputeID(intent)}
-	require.ErrorIs(t, f.Service.SyncDispute(t.Context(), request), payments.ErrNotRecorded)
-
-	f.Succeed(key)
-	require.NoError(t, f.Service.SyncDispute(t.Context(), request))
+	f.Receive(stripe.Event{Type: "charge.dispute.created", PaymentIntent: intent, Object: f.DisputeID(intent)})
+	f.RunSyncs()
+	f.RequirePaidOnce(order, key)
 	require.Equal(t, 1, f.Messages(payments.TopicDisputeOpened))
 
-	request.PaymentIntent = "pi_unknown"
-	require.NoError(t, f.Service.SyncDispute(t.Context(), request))
-	require.Contains(t, f.Logs.String(), "pi_unknown")
+	require.NoError(t, f.Service.SyncDispute(t.Context(), payments.SyncRequest{PaymentIntent: "pi_unknown"}))
 }
 
 func TestSyncIntent_ResolvesOrphanRefundedInStripe(t *testing.T) {

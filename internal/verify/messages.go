@@ -84,14 +84,15 @@ const messagesWithoutEvent = `
 		AND created_at > (SELECT min(created_at) FROM merchant_events)
 		AND NOT EXISTS (SELECT FROM merchant_events WHERE message_id = m.id)`
 
-// unsyncedDisputes allows a day for the sync job's retries.
+// unsyncedDisputes allows a day for the sync job's retries. It skips a request to sync all of a payment's disputes,
+// because there may be none.
 const unsyncedDisputes = `
 	SELECT 'message ' || m.id,
 		format('dispute %s of order %s is not recorded; republish the message', m.payload ->> 'dispute', p.order_id),
-		m.dispatched_at > @start::timestamptz - interval '1 day'
+		greatest(m.dispatched_at, p.created_at) > @start::timestamptz - interval '1 day'
 	FROM outbox_messages m
 	JOIN payments p ON p.provider_ref = m.payload ->> 'payment_intent'
-	WHERE m.topic = @disputed AND m.dispatched_at >= @since
+	WHERE m.topic = @disputed AND m.dispatched_at >= @since AND m.payload ->> 'dispute' IS NOT NULL
 		AND NOT EXISTS (SELECT FROM disputes WHERE provider_ref = m.payload ->> 'dispute')`
 
 // checkDispatched reports dispatched messages whose operation does not exist.

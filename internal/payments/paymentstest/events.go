@@ -54,11 +54,14 @@ func (f *Fixture) Notify(eventType, intentID string) {
 	f.RunSyncs()
 }
 
-// RunSyncs runs the requested status checks and syncs until there are none left, as the workers would.
+// RunSyncs runs the requested status checks and syncs until there are none left, as the workers would. A sync that
+// must wait is retried after the others, and stays in the outbox if it still must.
 func (f *Fixture) RunSyncs() {
 	f.T.Helper()
+	waiting := []int64{}
 	for ctx := f.T.Context(); ; {
 		var (
+			id      int64
 			topic   outbox.Topic
 			check   payments.Check
 			request payments.SyncRequest
@@ -66,8 +69,12 @@ func (f *Fixture) RunSyncs() {
 		err := f.Pool.QueryRow(ctx, `
 			UPDATE outbox_messages
 			SET dispatched_at = clock_timestamp()
-			WHERE id = (SELECT min(id) FROM outbox_messages WHERE dispatched_at IS NULL AND topic ~ 'sync_|check_')
-			RETURNING topic, payload, payload`).Scan(&topic, &check, &request)
+			WHERE id = (
+				SELECT min(id)
+				FROM outbox_messages
+				WHERE dispatched_at IS NULL AND topic ~ 'sync_|check_' AND id <> ALL($1)
+			)
+			RETURNING id, topic, payload, payload`, waiting).Scan(&id, &topic, &check, &request)
 		if errors.Is(err, pgx.ErrNoRows) {
 			return
 		}
@@ -83,6 +90,12 @@ func (f *Fixture) RunSyncs() {
 		case payments.TopicSyncDispute:
 			err = f.Service.SyncDispute(ctx, request)
 		}
+		if errors.Is(err, payments.ErrNotRecorded) || topic != payments.TopicCheck && errors.Is(err, once.ErrLeaseHeld) {
+			f.Exec(`UPDATE outbox_messages SET dispatched_at = NULL WHERE id = $1`, id)
+			waiting = append(waiting, id)
+			continue
+		}
+		waiting = waiting[:0]
 		if !once.IsSkipped(err) { // a concurrent call may have claimed the check
 			require.NoError(f.T, err)
 		}

@@ -26,9 +26,9 @@ func Closed(d *sdk.Dispute) bool {
 	return false
 }
 
-// amountLost returns how much of the received amount a dispute has charged back. Exchange rates can make a full
+// ChargedBack returns how much of the received amount a dispute has charged back. Exchange rates can make a full
 // chargeback slightly smaller than the payment, so one within 5% that leaves nothing to refund counts as full.
-func amountLost(d *sdk.Dispute, received int64) int64 {
+func ChargedBack(d *sdk.Dispute, received int64) int64 {
 	switch {
 	case d.Status != sdk.DisputeStatusLost:
 		return 0
@@ -67,7 +67,7 @@ func (g *Gateway) DisputesOf(ctx context.Context, intent string, fn func(*sdk.Di
 // AmountLost returns how much of the received amount a PaymentIntent's disputes have charged back.
 func (g *Gateway) AmountLost(ctx context.Context, intent string, received int64) (lost int64, err error) {
 	err = g.DisputesOf(ctx, intent, func(d *sdk.Dispute) error {
-		lost += amountLost(d, received)
+		lost += ChargedBack(d, received)
 		return nil
 	})
 	return lost, err

@@ -54,7 +54,8 @@ func (s *storefront) showLostOrder(c *gin.Context, publicID string) error {
 		return err
 	}
 	return httpx.Render(c, http.StatusOK, views.LostOrderPage(views.LostOrderView{
-		Shell: s.shell(cart), PublicID: publicID, Amount: lost.Amount, Returned: lost.Returned,
+		Shell: s.shell(cart), PublicID: publicID, Amount: lost.Amount,
+		Returned: lost.State == payments.OrphanReturned,
 	}))
 }
 
