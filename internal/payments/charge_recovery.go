@@ -120,7 +120,7 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 	return &once.StuckError{
 		Reason: ReasonAmountMismatch, Err: errors.New(review.Note),
 		OnCommit: func(ctx context.Context, tx pgx.Tx) error {
-			if err := insertReview(ctx, tx, review); err != nil {
+			if _, err := insertReview(ctx, tx, review); err != nil {
 				return err
 			}
 			if err := RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: intent.ID}); err != nil {

@@ -81,7 +81,7 @@ func (c *Comparer) comparePayment(ctx context.Context, pi *sdk.PaymentIntent) (F
 		return FindingNone, nil
 	}
 	// The order stays paid, because it may have shipped.
-	return FindingMismatch, c.openReview(ctx, Review{
+	return c.openReview(ctx, Review{
 		Intent: pi.ID, OrderID: payment.OrderID, OpKey: payment.OpKey, Expected: payment.Amount, Received: received,
 		Note: fmt.Sprintf("Stripe captured %s, but %s is recorded", received, payment.Amount),
 	})
@@ -96,7 +96,7 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 	}
 	local, found, err := matchRefund(ctx, c.pool, payment, remote)
 	if err == nil && local.State == StateFailed && remote.Status == sdk.RefundStatusSucceeded {
-		// The refund may have failed since the caller read it. A review of that outdated copy could never be closed.
+		// The refund may have failed since the caller read it. A review of that outdated copy would be a false alert.
 		remote, _, err = c.gateway.RetrieveRefund(ctx, remote.ID)
 	}
 	switch {
@@ -107,16 +107,19 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 	case !found, stripe.Unsuccessful(remote):
 		return FindingStale, local, nil
 	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == sdk.RefundStatusSucceeded:
-		return FindingMismatch, local, c.openReview(ctx, Review{
+		finding, err := c.openReview(ctx, Review{
 			Intent: remote.ID, OrderID: local.OrderID, OpKey: cmp.Or(local.OpKey, payment.OpKey),
 			Expected: local.Amount, Received: amountOf(remote),
 			Note: fmt.Sprintf("Stripe refunded %s (%s), but refund %s is recorded as %s (%s)",
 				amountOf(remote), remote.Status, local.PublicID, local.Amount, local.State),
 		})
+		return finding, local, err
 	case local.pendingInStripe() && refundState(remote) == StateRequested:
 		return FindingNone, local, nil
 	case local.State == StateRequested:
 		return FindingStale, local, nil
+	case local.OpKey == "":
+		return FindingNone, local, c.reviewDuplicate(ctx, payment, remote)
 	}
 	return FindingNone, local, nil
 }

@@ -60,7 +60,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 				AND NOT EXISTS (SELECT FROM captures c WHERE c.payment_id = p.id AND c.state = 'requested')
 		)
 		SELECT (SELECT count(*) FROM actionable_disputes),
-			(SELECT count(*) FROM payment_reviews WHERE finalized_at IS NULL),
+			(SELECT count(*) FROM payment_reviews WHERE `+isOpenReview+`),
 			(SELECT count(*) FROM unclaimed_intents u WHERE `+isOpenOrphan+`),
 			(SELECT count(*) FROM debts),
 			(SELECT count(*) FROM expiring),

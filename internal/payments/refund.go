@@ -40,6 +40,9 @@ func (s *Service) refund(ctx context.Context, op *once.Op, p RefundParams) (Refu
 	}
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return finalize(ctx, tx, nil) })
 	op.OnFailure(finalize)
+	if result.Amount != p.Amount {
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return resolveReview(ctx, tx, refunded.ID) })
+	}
 	return result, err
 }
 

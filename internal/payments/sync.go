@@ -89,15 +89,25 @@ func (s *Service) syncRefund(ctx context.Context, payment Payment, remote *sdk.R
 		err = postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.importRefund(ctx, tx, payment, remote) })
 	case local.State == StateRequested:
 		run := s.ops.Run
-		if local.Amount == amountOf(remote) { // Stripe shows that the requested refund exists
+		if local.Amount == amountOf(remote) || stripe.Unsuccessful(remote) { // either lets a stuck refund end
 			run = s.ops.Driver().ForceRun
 		}
 		err = checkNow(ctx, local.OpKey, run)
 	}
-	if err != nil || !stripe.Unsuccessful(remote) {
+	switch {
+	case err != nil:
 		return err
+	case stripe.Unsuccessful(remote):
+		return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+			if err := s.reverseRefund(ctx, tx, payment, remote); err != nil {
+				return err
+			}
+			return resolveReview(ctx, tx, remote.ID) // it no longer matters if the refund was wrong
+		})
+	case local.OpKey == "":
+		return s.comparer.reviewDuplicate(ctx, payment, remote)
 	}
-	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error { return s.reverseRefund(ctx, tx, payment, remote) })
+	return nil
 }
 
 // matchRefund returns our record of a Stripe refund. Metadata can be copied, so the operation key matches only an

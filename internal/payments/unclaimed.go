@@ -106,8 +106,10 @@ func (c *Comparer) compareUnrecorded(ctx context.Context, pi *sdk.PaymentIntent,
 	}
 	var state OrphanState
 	err = postgres.InTx(ctx, c.pool, func(tx pgx.Tx) (err error) {
-		state, err = recordFunds(ctx, tx, funds, orphanNote)
-		return err
+		if state, err = recordFunds(ctx, tx, funds, orphanNote); err != nil || charge.Outcome == "" {
+			return err
+		}
+		return resolveReview(ctx, tx, pi.ID) // the charge has ended, so any money that is left is an orphan
 	})
 	if err != nil || state != OrphanOpen || orphanNote == "" {
 		return finding, err
