@@ -1,0 +1,99 @@
+package payments_test
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"once"
+	"shop/internal/orders"
+	pt "shop/internal/payments/paymentstest"
+)
+
+const closedCard = "pm_card_refundFail" // its refunds succeed, and fail 30 seconds later
+
+// owe returns an order of $36.00 whose refund of the given amount has failed.
+func owe(f *pt.Fixture, amount int64) (order orders.Order, intent string) {
+	order, charge := f.Place(closedCard)
+	intent = f.Succeed(charge).ProviderRef
+	f.Succeed(f.RequestRefund(order, fmt.Sprint("rfd_owed", order.ID), amount))
+	f.Advance(time.Minute)
+	f.Notify("refund.updated", intent)
+	return order, intent
+}
+
+func owedOn(f *pt.Fixture, intent string) int64 {
+	for _, d := range f.Debts() {
+		if d.PaymentIntent == intent {
+			return d.Amount.Amount
+		}
+	}
+	return 0
+}
+
+func TestDebt_CountsEachPromiseOnceAcrossARestore(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	// "fail" fails every refund so far.
+	stories := map[string]int64{
+		"shop:1000 fail":                   1000,
+		"shop:1000 fail shop:1000 fail":    1000,
+		"shop:1000 stripe:500 fail":        1500,
+		"stripe:1000 fail stripe:400 fail": 1000,
+		"shop:1000 fail abandon:2000":      1000,
+		"abandon:1000":                     0,
+	}
+	placed := map[string]orders.Order{}
+	for story := range stories {
+		order, charge := f.Place(closedCard)
+		f.Succeed(charge)
+		placed[story] = order
+	}
+	restore := f.Backup()
+
+	for story, owed := range stories {
+		order, intent := placed[story], f.IntentID(placed[story])
+		for i, step := range strings.Fields(story) {
+			action, number, _ := strings.Cut(step, ":")
+			amount, _ := strconv.ParseInt(number, 10, 64)
+			switch id := fmt.Sprintf("rfd_%d_%d", order.ID, i); action {
+			case "shop":
+				f.Succeed(f.RequestRefund(order, id, amount))
+			case "stripe":
+				f.RefundInStripe(intent, amount)
+			case "abandon":
+				f.Abandon(f.RequestRefund(order, id, amount))
+			case "fail":
+				f.Advance(48 * time.Hour)
+				f.Notify("refund.updated", intent)
+			}
+		}
+		require.Equal(t, owed, owedOn(f, intent), story)
+	}
+
+	restore()
+	for story, owed := range stories {
+		intent := f.IntentID(placed[story])
+		f.Notify("refund.created", intent) // recreates the shop's requests
+		f.Notify("refund.updated", intent) // runs them
+		require.Equal(t, owed, owedOn(f, intent), "after the restore: "+story)
+	}
+}
+
+func TestDebt_EndsWithAChargeback(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, charge := f.Place(disputedCard)
+	intent := f.Succeed(charge).ProviderRef
+	require.Equal(t, once.Failed, f.Run(f.RequestRefund(order, "rfd_1", 1000)).Outcome)
+	require.Contains(t, f.Debts()[0].Cause, "disputed")
+
+	syncDisputeAs(f, intent, "lost")
+	require.Empty(t, f.Debts())
+	syncDisputeAs(f, intent, "won")
+	require.EqualValues(t, 1000, owedOn(f, intent))
+}
