@@ -108,6 +108,21 @@ func Numbers(ctx context.Context, db postgres.DB, f Filter) ([]string, error) {
 	return ids, nil
 }
 
+// IDsByPublicID returns the order number for each public ID. Unknown IDs are omitted.
+func IDsByPublicID(ctx context.Context, db postgres.DB, publicIDs []string) (map[string]int64, error) {
+	var (
+		publicID string
+		id       int64
+		ids      = map[string]int64{}
+	)
+	rows, _ := db.Query(ctx, `SELECT public_id, id FROM orders WHERE public_id = ANY($1)`, publicIDs)
+	_, err := pgx.ForEachRow(rows, []any{&publicID, &id}, func() error { ids[publicID] = id; return nil })
+	if err != nil {
+		return nil, fmt.Errorf("reading order numbers: %w", err)
+	}
+	return ids, nil
+}
+
 // Ref is a summary of an order.
 type Ref struct {
 	ID       int64

@@ -25,8 +25,9 @@ type Payability struct {
 	MaybeReplaced bool
 }
 
-// CheckPayable is the one rule for reminding a buyer of an order and for accepting another card for it. It reserves
-// nothing. It does not apply to money that has already moved; see [Store.ReopenForPayment].
+// CheckPayable decides whether to remind a buyer of an order and to accept another card for it. Package payments adds
+// the rule for settlements. It reserves nothing, and does not apply to money that has already moved; see
+// [Store.ReopenForPayment].
 func CheckPayable(ctx context.Context, db postgres.DB, orderID int64) (p Payability, err error) {
 	later, err := laterOrders(ctx, db, orderID)
 	if err != nil {

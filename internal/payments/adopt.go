@@ -45,7 +45,7 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (
 		orphanNote, err = c.startAdoption(ctx, tx, order, charge, pi)
 		return err
 	})
-	if err != nil || charge.OpKey == "" {
+	if err != nil || charge.OpKey == "" || charge.Reason == ReasonAmountMismatch {
 		return orphanNote, err
 	}
 	return orphanNote, c.wake(ctx, charge, pi)
@@ -69,6 +69,9 @@ func (c *Comparer) startAdoption(
 		return fmt.Sprintf("its charge is recorded as %s", charge.Outcome), nil
 	}
 
+	if settled, err := OrderSettled(ctx, tx, order.PublicID); err != nil || settled {
+		return "another payment of its order is settled", err
+	}
 	if _, err := c.orders.ReopenForPayment(ctx, tx, order.ID); err != nil {
 		return "", err
 	}
@@ -95,15 +98,14 @@ func (c *Comparer) importAdditionalCharge(
 	})
 }
 
-// wake requests a status check of an unfinished charge. A stuck one is resumed if Stripe has its money, unless the
-// amount is wrong.
+// wake requests a status check of an unfinished charge. A stuck one is resumed if Stripe has its money.
 func (c *Comparer) wake(ctx context.Context, charge Charge, pi *sdk.PaymentIntent) error {
 	return postgres.InTx(ctx, c.pool, func(tx pgx.Tx) error {
 		op, err := onceadmin.NewQueries(tx).Get(ctx, charge.OpKey)
 		if err != nil {
 			return err
 		}
-		if op.State == once.Stuck && stripe.Funded(pi) && op.Reason != ReasonAmountMismatch {
+		if op.State == once.Stuck && stripe.Funded(pi) {
 			err := onceadmin.NewCommands(tx).Resume(ctx, op)
 			if err != nil && !errors.Is(err, onceadmin.ErrStateChanged) {
 				return err

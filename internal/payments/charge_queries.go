@@ -49,8 +49,9 @@ type Charge struct {
 
 	// From its payment.
 	Captured      money.Money
-	Refunded      money.Money // includes RefundPending
+	Refunded      money.Money // includes RefundPending and Repaid
 	RefundPending money.Money
+	Repaid        money.Money
 	Disputes      Disputes `db:"-"` // set only by Charges and FindCharge
 
 	// From its operation.
@@ -73,6 +74,7 @@ const selectCharges = `
 		coalesce(p.amount, (0::bigint, c.currency)) AS captured,
 		coalesce(p.refunded, (0::bigint, c.currency)) AS refunded,
 		coalesce(p.refund_pending, (0::bigint, c.currency)) AS refund_pending,
+		coalesce(p.repaid, (0::bigint, c.currency)) AS repaid,
 		op.state = 'running' AS running, coalesce(op.reason, '') AS reason,
 		op.state = 'waiting' AND op.reason = 'requires_action' AS requires_action,
 		coalesce(op.error, '') AS failure_message
@@ -183,6 +185,11 @@ func chargeOf(ctx context.Context, db postgres.DB, intent, orderID, payment stri
 	if err != nil || found || payment == "" {
 		return charge, found, err
 	}
+	return latestAttempt(ctx, db, orderID, payment)
+}
+
+// latestAttempt returns the latest charge of a payment, given the public IDs in a PaymentIntent's metadata.
+func latestAttempt(ctx context.Context, db postgres.DB, orderID, payment string) (Charge, bool, error) {
 	if payment != orderID {
 		return firstRow(queryCharges(ctx, db, `c.public_id = $1 AND c.order_public_id = $2 AND c.purpose <> 'order'`,
 			postgres.CleanText(payment), postgres.CleanText(orderID)))

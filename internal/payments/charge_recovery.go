@@ -16,6 +16,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
 )
 
 // awaitInitialPayment delays the adoption of an additional charge until its order is paid, which after a restore may
@@ -96,8 +97,19 @@ func catchUp(
 }
 
 // handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
-// order. Once all of it has been refunded in Stripe, a retry of the operation ends the attempt.
+// order. Once all of it has been refunded in Stripe, or it is settled, the next run ends the attempt.
 func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent *sdk.PaymentIntent) error {
+	var orphan OrphanPayment
+	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
+		orphan, err = lockOrphan(ctx, tx, intent.ID) // waits for an undo that has not seen this charge
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if orphan.State == OrphanSettled {
+		return errSettled
+	}
 	returned, err := s.fullyReturned(ctx, op, intent)
 	if err != nil {
 		return err

@@ -62,7 +62,7 @@ func RequestCheck(ctx context.Context, tx pgx.Tx, c Charge) error {
 }
 
 // RequestRetry starts the attempt after failedAttempt at an order's initial charge. It does nothing if the order is
-// not in the payment_failed state or that attempt already exists. It returns a Conflict if [orders.CheckPayable]
+// not in the payment_failed state or that attempt already exists. It returns a Conflict if [CheckPayable]
 // refuses the order.
 func RequestRetry(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, store *orders.Store,
@@ -77,6 +77,12 @@ func RequestRetry(
 		return false, err
 	}
 
+	switch settled, err := OrderSettled(ctx, tx, order.PublicID); {
+	case err != nil:
+		return false, err
+	case settled:
+		return false, apperr.New(apperr.Conflict, settledMessage)
+	}
 	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
 		return false, err
 	}

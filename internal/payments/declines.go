@@ -42,6 +42,7 @@ var failureMessages = map[string]string{
 	"abandoned":                             "The payment was canceled.",
 	"canceled":                              "The payment was canceled.",
 	"provider_unavailable":                  "The payment could not be made in time.",
+	"payment_settled":                       settledMessage,
 	"payment_returned":                      "Your earlier payment was refunded. Please pay again.",
 }
 

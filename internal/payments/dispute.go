@@ -136,6 +136,11 @@ func (s *Service) recordDispute(
 		return nil
 	}
 
+	if previous == "" || d.Status == sdk.DisputeStatusLost {
+		if err := warnIfSettled(ctx, tx, payment.ProviderRef); err != nil {
+			return err
+		}
+	}
 	s.log.WarnContext(ctx, "payment disputed", "order", payment.OrderID, "dispute", d.ID, "state", d.Status)
 	change := DisputeChanged{
 		Dispute: d.ID, OrderID: payment.OrderID, OrderPublicID: payment.OrderPublicID, Payment: payment.PublicID,

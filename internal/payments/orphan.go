@@ -146,6 +146,8 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent *sdk.PaymentIntent) erro
 	}
 
 	switch charge := stripe.LatestCharge(intent); {
+	case orphan.State == OrphanSettled:
+		return errSettled
 	case returning != "":
 		return wait("an operator is returning the payment")
 	case orphan.State == OrphanReturned && (charge.Refunded || charge.Disputed):

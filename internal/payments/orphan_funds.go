@@ -77,11 +77,16 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, orphanNote string) (Or
 	if tag.RowsAffected() == 0 {
 		return before.State, nil
 	}
-	if _, err := recordOrphanDisputes(ctx, tx, f); err != nil {
+	newDispute, err := recordOrphanDisputes(ctx, tx, f)
+	if err != nil {
 		return "", err
 	}
 
 	switch {
+	case before.State == OrphanSettled:
+		if newDispute || f.held != before.Held.Amount {
+			return OrphanSettled, warnIfSettled(ctx, tx, pi.ID)
+		}
 	case f.held > 0 && (before.State != "" || orphanNote != ""):
 		return OrphanOpen, markOrphanOpen(ctx, tx, pi, orphanNote)
 	case f.held == 0 && before.State == OrphanOpen:

@@ -34,8 +34,9 @@ type Payment struct {
 	State         string
 	Authorized    money.Money
 	Amount        money.Money // captured
-	Refunded      money.Money // includes RefundPending; at most Amount
+	Refunded      money.Money // includes RefundPending and Repaid; at most Amount
 	RefundPending money.Money
+	Repaid        money.Money // outside Stripe; see Settle
 	CreatedAt     time.Time
 	FinalizedAt   *time.Time // nil while authorized
 }
@@ -105,12 +106,12 @@ const selectPayments = `
 	SELECT p.id, p.public_id, p.order_id, p.op_key, p.provider_ref, p.purpose, p.state, p.created_at, p.finalized_at,
 		(SELECT order_public_id FROM charges WHERE op_key = p.op_key) AS order_public_id,
 		(p.authorized, p.currency) AS authorized, (p.amount, p.currency) AS amount,
-		(r.refunded::bigint, p.currency) AS refunded,
+		(r.refunded::bigint, p.currency) AS refunded, (p.repaid, p.currency) AS repaid,
 		((r.refunded - r.succeeded)::bigint, p.currency) AS refund_pending
 	FROM payments p
 	CROSS JOIN LATERAL (
-		SELECT least(p.amount, coalesce(sum(amount), 0)) AS refunded,
-			least(p.amount, coalesce(sum(amount) FILTER (WHERE state = 'succeeded'), 0)) AS succeeded
+		SELECT least(p.amount, p.repaid + coalesce(sum(amount), 0)) AS refunded,
+			least(p.amount, p.repaid + coalesce(sum(amount) FILTER (WHERE state = 'succeeded'), 0)) AS succeeded
 		FROM refunds
 		WHERE order_id = p.order_id AND payment_id = p.id AND state <> 'failed'
 	) r

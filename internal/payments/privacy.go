@@ -51,6 +51,11 @@ func Erase(ctx context.Context, tx pgx.Tx, buyer redact.Person, orderID int64) e
 	if err != nil {
 		return fmt.Errorf("deleting the card attempts of order %d: %w", orderID, err)
 	}
+	err = buyer.Update(ctx, tx, []any{order.PublicID},
+		redact.Table{Name: "settlements", Columns: []string{"note"}, Where: `order_public_id = $1`})
+	if err != nil {
+		return err
+	}
 	return buyer.Update(ctx, tx, []any{orderID},
 		redact.Table{Name: "refunds", Columns: []string{"reason"}, Where: `order_id = $1`},
 		redact.Table{Name: "captures", Columns: []string{"reason"}, Where: `order_id = $1`})

@@ -73,7 +73,7 @@ type RefundParams struct {
 type Refunded struct {
 	RefundParams
 	Paid int64     `json:"paid"` // total captured for the order, in minor units
-	Net  int64     `json:"net"`  // Paid minus this and all earlier refunds
+	Net  int64     `json:"net"`  // Paid minus this and all earlier refunds and repayments
 	At   time.Time `json:"refunded_at"`
 }
 
@@ -186,6 +186,9 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 			return err // its operation will record it
 		}
 		if !found {
+			if err := warnOfRefund(ctx, tx, r); err != nil {
+				return err
+			}
 			return createRefund(ctx, tx, s.ops, pay, RefundRequest{
 				ID: id, Amount: r.Amount,
 				Reason: reasonRecovered, Actor: actorRecovery, Source: opstore.SourceReconcile,
@@ -193,6 +196,9 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 		}
 	}
 
+	if err := warnOfRefund(ctx, tx, r); err != nil {
+		return err
+	}
 	state := refundState(r)
 	_, err = tx.Exec(ctx, `
 		INSERT INTO refunds (public_id, provider_ref, order_id, payment_id, amount, currency, state, requested_by,
@@ -275,7 +281,8 @@ func recordRefunded(ctx context.Context, tx pgx.Tx, p RefundParams) error {
 	event := Refunded{RefundParams: p}
 	err := tx.QueryRow(ctx, `
 		SELECT sum(amount),
-			sum(amount) - (SELECT sum(amount) FROM refunds WHERE order_id = $1 AND state = 'succeeded'),
+			greatest(0,
+				sum(amount - repaid) - (SELECT sum(amount) FROM refunds WHERE order_id = $1 AND state = 'succeeded')),
 			clock_timestamp()
 		FROM payments
 		WHERE order_id = $1`, p.OrderID).Scan(&event.Paid, &event.Net, &event.At)
@@ -318,14 +325,16 @@ func OrdersWithPendingRefunds(ctx context.Context, db postgres.DB, orderIDs []in
 		WHERE order_id = ANY($1) AND state = 'requested'`, orderIDs)
 }
 
-// RefundedOrders returns an entry for each of the orders that has a successful refund. The value is true if
-// everything captured for the order, including tips, has been refunded.
+// RefundedOrders returns an entry for each of the orders that has a successful refund or a repayment. The value is
+// true if everything captured for the order, including tips, has been refunded.
 func RefundedOrders(ctx context.Context, db postgres.DB, orderIDs []int64) (map[int64]bool, error) {
 	rows, _ := db.Query(ctx, `
-		SELECT order_id, `+fullyRefunded("refunds.order_id", refundScope{tips: true})+`
-		FROM refunds
-		WHERE order_id = ANY($1) AND state = 'succeeded'
-		GROUP BY order_id`, orderIDs)
+		SELECT order_id, `+fullyRefunded("refunded.order_id", refundScope{tips: true})+`
+		FROM (
+			SELECT order_id FROM refunds WHERE order_id = ANY($1) AND state = 'succeeded'
+			UNION
+			SELECT order_id FROM payments WHERE order_id = ANY($1) AND repaid > 0
+		) refunded`, orderIDs)
 	var (
 		id       int64
 		full     bool

@@ -108,6 +108,10 @@ func validateAdjustment(id, prefix, actor, reason string, amount int64) error {
 	if err := validateRequest(id, prefix, actor, amount); err != nil {
 		return err
 	}
+	return validateReason(reason)
+}
+
+func validateReason(reason string) error {
 	const maxLength = 1000
 	isControl := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\n\r\t", r) }
 	switch {

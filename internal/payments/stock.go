@@ -16,12 +16,13 @@ type refundScope struct {
 	pending bool // a pending refund counts like one that has succeeded
 }
 
-// fullyRefunded returns the SQL condition that refunds cover each payment of a paid order. orderID is an expression.
+// fullyRefunded returns the SQL condition that refunds and repayments cover each payment of a paid order. orderID is an
+// expression.
 func fullyRefunded(orderID string, scope refundScope) string {
 	return fmt.Sprintf(`NOT EXISTS (
 		SELECT
 		FROM payments p
-		WHERE p.order_id = %s AND (p.purpose <> 'tip' OR %t) AND p.amount > (
+		WHERE p.order_id = %s AND (p.purpose <> 'tip' OR %t) AND p.amount - p.repaid > (
 			SELECT coalesce(sum(r.amount), 0)
 			FROM refunds r
 			WHERE r.order_id = p.order_id AND r.payment_id = p.id

@@ -84,9 +84,9 @@ func (c *Comparer) compareUnrecorded(ctx context.Context, pi *sdk.PaymentIntent,
 
 	finding, orphanNote := FindingNone, ""
 	switch {
-	case claimed && charge.Outcome == "" && !mismatched:
+	case claimed && charge.Outcome == "" && (!mismatched || orphan.State == OrphanSettled):
 		finding, err = FindingStale, c.wake(ctx, charge, pi)
-	case mismatched, !stripe.Funded(pi):
+	case mismatched, orphan.State == OrphanSettled, !stripe.Funded(pi): // no charge can adopt it
 	case claimed:
 		orphanNote = fmt.Sprintf("its charge is recorded as %s", charge.Outcome)
 	default:

@@ -18,6 +18,7 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/orders"
+	"shop/internal/payments"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/mail"
 	"shop/internal/platform/money"
@@ -111,7 +112,7 @@ func (s *Service) reminderCancelReason(ctx context.Context, date string, order o
 	if order.State != orders.PaymentFailed {
 		return fmt.Sprintf("the order is %s", order.State), nil
 	}
-	switch payability, err := orders.CheckPayable(ctx, s.pool, order.ID); {
+	switch payability, err := payments.CheckPayable(ctx, s.pool, order.ID); {
 	case err != nil:
 		return "", err
 	case payability.Refusal != nil:

@@ -63,7 +63,7 @@ const withIntents = `
 			ORDER BY created_at
 			LIMIT 1
 		) op ON true
-		WHERE i.id NOT IN (` + returnedIntents + `)
+		WHERE i.id NOT IN (` + returnedIntents + `) AND i.id NOT IN (` + settledOrphans + `)
 	)`
 
 // wrongCharges compares what Stripe received with both the amount due and the recorded payment. The amount due is
@@ -97,16 +97,17 @@ const wrongCharges = withIntents + `, received AS (
 	FROM due d
 	LEFT JOIN received r USING (order_id, additional_key)
 	LEFT JOIN payments p USING (op_key)
-	WHERE r.n IS DISTINCT FROM 1
-		OR (r.amount, r.currency) <> (d.amount, d.currency)
-		OR (r.amount, r.currency) <> (p.amount, p.currency)`
+	WHERE r.n IS DISTINCT FROM 1 OR r.ids NOT IN (` + settledReviews + `) AND (
+		(r.amount, r.currency) <> (d.amount, d.currency)
+		OR (r.amount, r.currency) <> (p.amount, p.currency)
+	)`
 
 // unrecordedCaptures leaves a second initial charge to wrongCharges, unless the order is older than Since.
 // A captured authorization is pending until its capture is stuck or the seven-day authorization period is over.
 const unrecordedCaptures = withIntents + `
 	SELECT i.id,
 		format('received %s %s ', i.received, i.currency) || CASE
-			WHEN o.id IS NULL THEN 'for no known order; retry the lost request or refund the payment'
+			WHEN o.id IS NULL THEN 'for no known order; retry the lost request, or return or settle the payment'
 			ELSE format('for order %s (%s), but the payment is not recorded', o.id, o.state)
 		END,
 		o.id IS NOT NULL AND i.in_progress
@@ -174,6 +175,7 @@ const inconsistentOrders = `
 		OR p.currency <> o.currency
 		OR p.state <> CASE o.state WHEN 'paid' THEN 'captured' ELSE o.state END
 		OR captured.amount <> o.amount_captured
+			AND o.id NOT IN (SELECT order_id FROM payments WHERE provider_ref IN (` + settledReviews + `))
 		OR o.amount_captured > o.total
 	)`
 
@@ -224,7 +226,7 @@ const inconsistentAuthorizations = `
 	FROM payments p, LATERAL (
 		SELECT count(*) AS n, sum(amount) AS amount FROM captures WHERE payment_id = p.id AND state = 'succeeded'
 	) c
-	WHERE greatest(p.created_at, p.finalized_at) >= @since AND (
+	WHERE greatest(p.created_at, p.finalized_at) >= @since AND p.provider_ref NOT IN (` + settledReviews + `) AND (
 		c.amount <> p.amount
 		OR p.state = 'authorized' AND c.n <> 0
 		OR p.state <> 'authorized' AND p.amount <> p.authorized AND c.n <> 1

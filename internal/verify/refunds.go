@@ -8,7 +8,7 @@ var refundsCheck = check{
 			+ (SELECT count(*) FROM refunds WHERE created_at >= @since)`,
 	queries: []string{
 		unexpectedRefunds, refundsMissingAtStripe, inconsistentRefunds, operationsWithoutRefund,
-		overRefundedPayments, overRefundedIntents,
+		overRefundedPayments, overRefundedIntents, inconsistentRepayments,
 	},
 }
 
@@ -17,6 +17,7 @@ var refundsCheck = check{
 //
 // A refund made in Stripe's dashboard has no metadata, and is pending for the 30 minutes that its import can take.
 // Refunds of unrecorded payments are left out: such a payment is itself a violation until it is refunded in full.
+// An orphan's return names no request. If a restore erases it and the payment is adopted, importing it is enough.
 const unexpectedRefunds = `
 	WITH findings AS (
 		SELECT s.*, op.state, op.due_at,
@@ -25,7 +26,7 @@ const unexpectedRefunds = `
 			op.provider_ref <> s.id
 				OR op.provider_ref IS NULL AND s.op_key <> '' AND count(*) OVER (PARTITION BY s.op_key) > 1
 				AS duplicate,
-			s.op_key <> '' AND op.op_key IS NULL AS lacks_operation,
+			s.op_key <> '' AND op.op_key IS NULL AND (s.request <> '' OR r.id IS NULL) AS lacks_operation,
 			(r.amount, r.currency, r.state) IS DISTINCT FROM (s.amount, s.currency,
 				CASE WHEN s.status <> 'succeeded' AND r.op_key IS NULL THEN 'requested' ELSE 'succeeded' END)
 				AS differs,
@@ -48,7 +49,7 @@ const unexpectedRefunds = `
 			OR op_key = '' AND (status <> 'succeeded' OR created > @start::timestamptz - interval '30 minutes')
 		)
 	FROM findings
-	WHERE created >= @since AND (duplicate OR lacks_operation OR differs)`
+	WHERE created >= @since AND (duplicate OR lacks_operation OR differs) AND id NOT IN (` + settledReviews + `)`
 
 // refundsMissingAtStripe allows 30 minutes to record that a refund failed after it had succeeded or was imported.
 const refundsMissingAtStripe = `
@@ -70,7 +71,7 @@ const inconsistentRefunds = `
 	WHERE greatest(r.created_at, r.finalized_at, r.reversed_at) >= @since AND (
 		(r.state = 'succeeded' OR r.reversed_at IS NOT NULL) <> (op.outcome IS NOT DISTINCT FROM 'succeeded')
 		OR r.state = 'requested' AND op.state = 'done'
-	)`
+	) AND coalesce(r.provider_ref, '') NOT IN (` + settledReviews + `)`
 
 const operationsWithoutRefund = `
 	SELECT 'operation ' || op_key, 'succeeded, but its refund is not recorded', false
@@ -96,3 +97,16 @@ const overRefundedIntents = `
 	FROM stripe_intents i
 	LEFT JOIN (SELECT intent, sum(amount) AS amount FROM live_refunds GROUP BY intent) r ON r.intent = i.id
 	WHERE i.refunded > i.amount OR i.status = 'succeeded' AND r.amount > i.received`
+
+const inconsistentRepayments = `
+	SELECT 'order ' || p.order_id,
+		format('payment %s records %s %s as repaid, but its settlements total %s', p.public_id, p.repaid, p.currency,
+			s.repaid),
+		false
+	FROM (
+		SELECT payment_id, coalesce(sum(repaid) FILTER (WHERE undone_at IS NULL), 0) AS repaid
+		FROM settlements
+		GROUP BY payment_id
+	) s
+	JOIN payments p ON p.id = s.payment_id
+	WHERE p.repaid <> s.repaid`

@@ -58,7 +58,7 @@ const temporarySchema = `
 	CREATE TEMPORARY TABLE stripe_intents (id text, status text, amount bigint, received bigint, refunded bigint,
 		currency text, payment text, order_public_id text, generation int, created timestamptz, canceled timestamptz);
 	CREATE TEMPORARY TABLE stripe_refunds (id text, status text, intent text, amount bigint, currency text,
-		op_key text, created timestamptz, failed timestamptz);
+		op_key text, created timestamptz, failed timestamptz, request text);
 	CREATE TEMPORARY TABLE stripe_lost_disputes (intent text, amount bigint);
 	CREATE TEMPORARY TABLE stripe_requests (id text, endpoint text, key text, object text);
 	CREATE TEMPORARY TABLE inbox (message_id text, recipient text, subject text, received timestamptz,
@@ -80,6 +80,12 @@ const returnedIntents = `
 	WHERE i.status = 'succeeded' AND NOT EXISTS (SELECT FROM payments p WHERE p.provider_ref = i.id)
 	GROUP BY i.id, i.received
 	HAVING sum(r.amount) >= i.received * CASE WHEN bool_or(r.disputed) THEN 0.95 ELSE 1 END`
+
+// settledOrphans selects the unrecorded PaymentIntents that an operator has marked as settled.
+const settledOrphans = `SELECT provider_ref FROM settlements WHERE payment_id IS NULL AND undone_at IS NULL`
+
+// settledReviews selects the PaymentIntents and refunds whose difference from our records an operator has settled.
+const settledReviews = `SELECT provider_ref FROM payment_reviews WHERE settlement_id IS NOT NULL`
 
 // loader copies external records into temporary tables, so that they need not fit in memory.
 type loader struct {
@@ -145,9 +151,9 @@ func (l *loader) intents(ctx context.Context) error {
 func (l *loader) refunds(ctx context.Context) error {
 	insert := func(r *sdk.Refund) error {
 		*l.cost++
-		return l.insert(ctx, `INSERT INTO stripe_refunds VALUES ($1, $2, $3, $4, $5, $6, $7, $8)`,
+		return l.insert(ctx, `INSERT INTO stripe_refunds VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)`,
 			r.ID, r.Status, stripe.IntentID(r.PaymentIntent), r.Amount, r.Currency, stripe.OperationOf(r),
-			time.Unix(r.Created, 0), stripe.FailedAt(r))
+			time.Unix(r.Created, 0), stripe.FailedAt(r), r.Metadata[stripe.MetadataRefund])
 	}
 	if err := l.Provider.Refunds(ctx, l.created, insert); err != nil {
 		return err

@@ -52,7 +52,7 @@ const wrongAllocations = `
 		WHEN o.state = 'paid' AND o.shipped_at IS NULL AND NOT EXISTS (
 			SELECT
 			FROM payments p
-			WHERE p.order_id = o.id AND p.purpose <> 'tip' AND p.amount > (
+			WHERE p.order_id = o.id AND p.purpose <> 'tip' AND p.amount - p.repaid > (
 				SELECT coalesce(sum(amount), 0)
 				FROM refunds
 				WHERE order_id = o.id AND payment_id = p.id AND state = 'succeeded'

@@ -17,6 +17,7 @@ import (
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/postgres"
 )
 
 // Events returns a new event receiver, as another process would have.
@@ -168,4 +169,20 @@ func (f *Fixture) Debts() []payments.Debt {
 	debts, err := payments.Debts(f.T.Context(), f.Pool, payments.ExceptionFilter{Limit: 100})
 	require.NoError(f.T, err)
 	return debts
+}
+
+// Settle marks a PaymentIntent as settled, as an operator would from a current page.
+func (f *Fixture) Settle(intent string, repaid int64) (s payments.Settlement, err error) {
+	ctx := f.T.Context()
+	shown, err := payments.FindUnsettled(ctx, f.Pool, intent)
+	if err != nil {
+		return s, err
+	}
+	err = postgres.InTx(ctx, f.Pool, func(tx pgx.Tx) (err error) {
+		s, err = payments.Settle(ctx, tx, payments.SettleRequest{
+			PaymentIntent: intent, Version: shown.Version, Repaid: repaid, Note: "agreed by phone", Actor: "ada",
+		})
+		return err
+	})
+	return s, err
 }

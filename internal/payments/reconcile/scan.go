@@ -68,7 +68,7 @@ func (s *scan) compareRefund(ctx context.Context, remote *sdk.Refund) error {
 	// Another installation's operations are not ours to check, although its refund may concern one of our payments.
 	owner := cmp.Or(remote.Metadata[stripe.MetadataInstallation], s.installation)
 	if owner == s.installation && !stripe.Unsuccessful(remote) {
-		if err := s.checkDuplicate(ctx, stripe.OperationOf(remote), remote.ID); err != nil {
+		if err := s.checkDuplicate(ctx, remote); err != nil {
 			return err
 		}
 	}
@@ -106,7 +106,8 @@ func (s *scan) requestSync(ctx context.Context, topic outbox.Topic, r payments.S
 
 // checkDuplicate reports a second refund for the same operation. It checks the stored provider reference
 // and the objects seen in this run, because a restore may have lost the reference.
-func (s *scan) checkDuplicate(ctx context.Context, key once.Key, id string) error {
+func (s *scan) checkDuplicate(ctx context.Context, remote *sdk.Refund) error {
+	key, id := stripe.OperationOf(remote), remote.ID
 	if key == "" {
 		return nil
 	}
@@ -121,11 +122,15 @@ func (s *scan) checkDuplicate(ctx context.Context, key once.Key, id string) erro
 
 	first := cmp.Or(s.objects[key], stored, id)
 	s.objects[key] = first
-	if first != id {
-		duplicate := Duplicate{Operation: key, Objects: []string{first, id}}
-		s.report.Duplicates = append(s.report.Duplicates, duplicate)
-		s.log.ErrorContext(ctx, "duplicate at Stripe", "op_key", key, "objects", duplicate.Objects)
+	if first == id {
+		return nil
 	}
+	if accepted, err := payments.DuplicateAccepted(ctx, s.pool, remote, first); err != nil || accepted {
+		return err
+	}
+	duplicate := Duplicate{Operation: key, Objects: []string{first, id}}
+	s.report.Duplicates = append(s.report.Duplicates, duplicate)
+	s.log.ErrorContext(ctx, "duplicate at Stripe", "op_key", key, "objects", duplicate.Objects)
 	return nil
 }
 

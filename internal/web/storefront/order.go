@@ -195,7 +195,7 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 		err = s.addChargesAndRefunds(ctx, &view, order)
 	case orders.PaymentFailed:
 		var payability orders.Payability
-		if payability, err = orders.CheckPayable(ctx, s.Pool, order.ID); payability.Refusal != nil {
+		if payability, err = payments.CheckPayable(ctx, s.Pool, order.ID); payability.Refusal != nil {
 			view.RetryURL, view.Message = "", payability.Refusal.Message
 		}
 	}

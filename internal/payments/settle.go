@@ -1,0 +1,275 @@
+package payments
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/orders"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// This file has Mark as settled. settlement.go reads and undoes settlements, and has their later consequences.
+
+// Unsettled is what an operator can mark as settled on one PaymentIntent: its orphan or its debt, and its reviews.
+type Unsettled struct {
+	PaymentIntent string
+	OrderID       int64       // 0 if it has no order
+	Orphan        bool        // it has no payment
+	Owed          money.Money // the most that can have been repaid; zero if a payment has only reviews
+	Amount        money.Money // what is at stake, which is positive and decides who must approve
+	Reviews       []Review
+	Version       string // changes with anything that the operator should have seen; see SettleRequest
+
+	paymentID     int64
+	orderPublicID string
+	attempt       int // the latest at an orphan's payment
+}
+
+// SettleRequest is an operator's statement that nothing more is owed on a PaymentIntent.
+type SettleRequest struct {
+	PaymentIntent string
+	Version       string // of the Unsettled that the operator was shown
+	Repaid        int64  // outside Stripe, in minor units; 0 if the customer has the goods instead
+	Note          string
+	Actor         string
+}
+
+// Settle records a settlement in tx, which must come from postgres.InTx. It sends nothing to Stripe. It returns the
+// errors of [FindUnsettled] and [Unsettled.Check].
+func Settle(ctx context.Context, tx pgx.Tx, r SettleRequest) (Settlement, error) {
+	u, err := LockUnsettled(ctx, tx, r.PaymentIntent)
+	if err != nil {
+		return Settlement{}, err
+	}
+	if err := u.Check(r); err != nil {
+		return Settlement{}, err
+	}
+
+	id, err := insertSettlement(ctx, tx, u, r)
+	if err != nil {
+		return Settlement{}, err
+	}
+	if u.Orphan {
+		err = markOrphanSettled(ctx, tx, u)
+	} else {
+		err = addRepaid(ctx, tx, u.PaymentIntent, r.Repaid)
+	}
+	if err != nil {
+		return Settlement{}, err
+	}
+	return FindSettlement(ctx, tx, id)
+}
+
+// Check returns a Conflict if r was made for another version of u, and an error for the field "amount" or "reason" if
+// r.Repaid or r.Note is invalid.
+func (u Unsettled) Check(r SettleRequest) error {
+	switch {
+	case r.Version != u.Version:
+		return apperr.New(apperr.Conflict,
+			"Payment %s has changed since this form was opened. Review it and try again.", u.PaymentIntent)
+	case r.Repaid < 0 || r.Repaid > u.Owed.Amount:
+		return apperr.InvalidField("amount", "Enter what was repaid, from 0 to the %s that is owed.", u.Owed)
+	}
+	if err := validateStep(r.Repaid, u.Owed.Currency); err != nil {
+		return err
+	}
+	return validateReason(r.Note)
+}
+
+// LockUnsettled is like FindUnsettled, and holds off returns, adoptions and refunds until tx ends.
+func LockUnsettled(ctx context.Context, tx pgx.Tx, intent string) (Unsettled, error) {
+	if err := lockIntent(ctx, tx, intent); err != nil {
+		return Unsettled{}, err
+	}
+	return FindUnsettled(ctx, tx, intent)
+}
+
+// lockIntent takes the lock of Return and adoption, and then that of Refund if the PaymentIntent has a payment. If it
+// has none, lockIntent locks its order, so that no other card can be tried in the meantime.
+func lockIntent(ctx context.Context, tx pgx.Tx, intent string) error {
+	orphan, err := lockOrphan(ctx, tx, intent)
+	if err != nil {
+		return err
+	}
+	payment, recorded, err := PaymentByIntent(ctx, tx, intent)
+	if err != nil {
+		return err
+	}
+	if recorded {
+		return lockOrderPayments(ctx, tx, payment.OrderID)
+	}
+	charge, found, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
+	if found {
+		_, err = orders.Lock(ctx, tx, charge.OrderID)
+	}
+	return err
+}
+
+// FindUnsettled returns what can be settled on a PaymentIntent. It returns a Conflict if there is nothing, during a
+// charge, return or refund, and for an uncaptured orphan.
+func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsettled, err error) {
+	u.PaymentIntent = intent
+	u.Reviews, err = collectRows(ctx, db, "reading the reviews of "+intent, pgx.RowToStructByPos[Review],
+		selectOpenReviews+` AND payment_intent = $1 ORDER BY found_at`, intent)
+	if err != nil {
+		return u, err
+	}
+	payment, recorded, err := PaymentByIntent(ctx, db, intent)
+	if err != nil {
+		return u, err
+	}
+	if recorded {
+		err = u.readPayment(ctx, db, payment)
+	} else {
+		err = u.readOrphan(ctx, db)
+	}
+	if err != nil {
+		return u, err
+	}
+	if u.Amount.Amount == 0 {
+		return u, apperr.New(apperr.Conflict,
+			"Nothing is owed on payment %s. It may have been refunded or settled already.", intent)
+	}
+
+	// Counting the settlements keeps an old form from being accepted again when the same amount is owed once more.
+	var settlements, disputes int
+	err = db.QueryRow(ctx, `
+		SELECT (SELECT count(*) FROM settlements WHERE provider_ref = $1),
+			(SELECT count(*) FROM orphan_disputes WHERE payment_intent = $1)
+				+ (SELECT count(*) FROM disputes WHERE order_id = $2 AND payment_id = $3)`,
+		intent, u.OrderID, u.paymentID).Scan(&settlements, &disputes)
+	if err != nil {
+		return u, fmt.Errorf("reading the history of %s: %w", intent, err)
+	}
+	facts := fmt.Appendln(nil, intent, u.Orphan, u.Owed, u.Amount, u.reviewed(), u.attempt, settlements, disputes)
+	u.Version = fmt.Sprintf("%.12x", sha256.Sum256(facts))
+	return u, nil
+}
+
+func (u *Unsettled) readPayment(ctx context.Context, db postgres.DB, p Payment) error {
+	u.OrderID, u.paymentID, u.orderPublicID = p.OrderID, p.ID, p.OrderPublicID
+	pending, found, err := queryRefund(ctx, db,
+		`r.order_id = $1 AND r.payment_id = $2 AND r.state = 'requested'`, p.OrderID, p.ID)
+	if err != nil {
+		return err
+	}
+	if found {
+		return apperr.New(apperr.Conflict,
+			"Refund %s of this payment is in progress. Wait for its result, or abandon it.", pending.PublicID)
+	}
+
+	debt, _, err := firstRow(collectRows(ctx, db, "reading the debt of "+p.PublicID, pgx.RowTo[int64],
+		`SELECT amount FROM debts WHERE payment_id = $1`, p.ID))
+	u.Owed = money.Money{Amount: debt, Currency: p.Amount.Currency}
+	u.Amount = u.Owed
+	for _, r := range u.Reviews {
+		u.Amount.Amount += max(r.Expected.Amount, r.Received.Amount)
+	}
+	return err
+}
+
+// readOrphan also accepts a PaymentIntent whose charge is stuck on its wrong amount. If the card takes no refund,
+// settling is the only way to end that charge.
+func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
+	orphan, err := getOrphan(ctx, db, u.PaymentIntent)
+	if err != nil {
+		return err
+	}
+	u.Orphan, u.Owed, u.orderPublicID = true, orphan.Held, orphan.OrderPublicID
+	if orphan.State == "" && len(u.Reviews) > 0 {
+		order, err := orders.Get(ctx, db, u.Reviews[0].OrderID)
+		if err != nil {
+			return err
+		}
+		u.Owed.Currency, u.orderPublicID = u.Reviews[0].Received.Currency, order.PublicID
+	} else if orphan.State != OrphanOpen {
+		return nil
+	}
+
+	latest, found, err := latestAttempt(ctx, db, u.orderPublicID, orphan.Payment)
+	if err != nil {
+		return err
+	}
+	mismatched := latest.Reason == ReasonAmountMismatch && latest.PaymentIntent == u.PaymentIntent
+	switch returning, err := unfinishedReturn(ctx, db, u.PaymentIntent); {
+	case err != nil:
+		return err
+	case returning != "":
+		return apperr.New(apperr.Conflict,
+			"Payment %s is being returned. Wait for the result, or abandon the return.", u.PaymentIntent)
+	case found && latest.Outcome == "" && !mismatched:
+		return apperr.New(apperr.Conflict,
+			"A charge of order %d is in progress, and may take this payment. Wait for its result.", latest.OrderID)
+	case orphan.Uncaptured:
+		return apperr.New(apperr.Conflict,
+			"Payment %s is only authorized. Return it, or capture it in Stripe first.", u.PaymentIntent)
+	}
+	u.Amount, u.OrderID, u.attempt = u.Owed, latest.OrderID, latest.Attempt
+	return nil
+}
+
+// reviewed returns the Stripe IDs of the objects under review.
+func (u Unsettled) reviewed() (ids []string) {
+	for _, r := range u.Reviews {
+		ids = append(ids, r.Intent)
+	}
+	return ids
+}
+
+// insertSettlement also closes u's reviews. A trigger ends its debt.
+func insertSettlement(ctx context.Context, tx pgx.Tx, u Unsettled, r SettleRequest) (id int64, err error) {
+	err = tx.QueryRow(ctx, `
+		WITH settlement AS (
+			INSERT INTO settlements (provider_ref, payment_id, order_public_id, amount, owed, repaid, currency,
+				note, settled_by)
+			VALUES ($1, nullif($2::bigint, 0), $3, $4, $5, $6, $7, $8, $9)
+			RETURNING id
+		), reviews AS (
+			UPDATE payment_reviews
+			SET settlement_id = (SELECT id FROM settlement), finalized_at = clock_timestamp()
+			WHERE provider_ref = ANY($10)
+		)
+		SELECT id FROM settlement`,
+		u.PaymentIntent, u.paymentID, u.orderPublicID, u.Amount.Amount, u.Owed.Amount, r.Repaid, u.Owed.Currency,
+		r.Note, r.Actor, u.reviewed()).Scan(&id)
+	if err != nil {
+		return 0, fmt.Errorf("settling %s: %w", u.PaymentIntent, err)
+	}
+	return id, nil
+}
+
+// markOrphanSettled closes an orphan. A PaymentIntent with a wrong amount becomes an orphan only now, and the sync that
+// is requested for it resumes its stuck charge.
+func markOrphanSettled(ctx context.Context, tx pgx.Tx, u Unsettled) error {
+	_, err := tx.Exec(ctx, `
+		UPDATE unclaimed_intents
+		SET finalized_at = clock_timestamp(), order_public_id = $2, amount = coalesce(amount, held), currency = $3,
+			note = coalesce(note, 'its amount does not match its order'), created_at = coalesce(created_at, seen_at)
+		WHERE provider_ref = $1`, u.PaymentIntent, u.orderPublicID, u.Owed.Currency)
+	if err != nil {
+		return fmt.Errorf("settling orphan %s: %w", u.PaymentIntent, err)
+	}
+	if len(u.Reviews) == 0 {
+		return nil
+	}
+	return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: u.PaymentIntent})
+}
+
+// addRepaid changes what was repaid on a payment outside Stripe. The caller has locked the order's payments.
+func addRepaid(ctx context.Context, tx pgx.Tx, intent string, amount int64) error {
+	var orderID int64
+	err := tx.QueryRow(ctx, `
+		UPDATE payments
+		SET repaid = repaid + $2
+		WHERE provider_ref = $1
+		RETURNING order_id`, intent, amount).Scan(&orderID)
+	if err != nil {
+		return fmt.Errorf("recording the repayment of %s: %w", intent, err)
+	}
+	return syncStock(ctx, tx, orderID)
+}
