@@ -182,6 +182,10 @@ func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 	}
 	u.Orphan, u.Owed, u.orderPublicID = true, orphan.Held, orphan.OrderPublicID
 	if orphan.State == "" && len(u.Reviews) > 0 {
+		if orphan.Held.Amount == 0 { // or its funds have not been read yet
+			return apperr.New(apperr.Conflict,
+				"Payment %s is not known to hold any money. Choose Check status on its charge.", u.PaymentIntent)
+		}
 		order, err := orders.Get(ctx, db, u.Reviews[0].OrderID)
 		if err != nil {
 			return err

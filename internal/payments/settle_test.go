@@ -53,7 +53,7 @@ func TestSettle_RepaymentCountsAsRefunded(t *testing.T) {
 	f.Exec(`UPDATE products SET stock = 2, supplied = 2 WHERE sku = 'enamel-mug'`)
 	stock := func() int { return f.Count(`SELECT stock FROM products WHERE sku = 'enamel-mug'`) }
 	order, intent := owe(f, 3600)
-	requireNotSettled(f, intent, 3601, "from 0 to the $36.00")
+	requireNotSettled(f, intent, 3601, "invalid")
 	reissue := f.RequestRefund(order, "rfd_1", 100)
 	requireNotSettled(f, intent, 0, "in progress")
 	f.Abandon(reissue)
