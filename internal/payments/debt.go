@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype/zeronull"
 	sdk "github.com/stripe/stripe-go/v76"
 
+	"once"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/platform/postgres"
@@ -21,7 +22,8 @@ import (
 // The database computes the amount; see update_debt in migrations/0038_track_payment_exceptions.sql.
 type Debt struct {
 	PaymentIntent string
-	Payment       string // public ID
+	Payment       string   // public ID
+	OpKey         once.Key // the payment's charge
 	OrderID       int64
 	Amount        money.Money // at most what the payment still holds
 	Cause         string      // why the latest refund failed
@@ -30,7 +32,7 @@ type Debt struct {
 
 // selectDebts starts from debts, whatever the statistics say, because OFFSET 0 keeps each join a lookup.
 const selectDebts = `
-	SELECT p.provider_ref, p.public_id, p.order_id, (d.amount, p.currency), failure.cause, failure.at
+	SELECT p.provider_ref, p.public_id, p.op_key, p.order_id, (d.amount, p.currency), failure.cause, failure.at
 	FROM debts d
 	CROSS JOIN LATERAL (SELECT * FROM payments WHERE id = d.payment_id OFFSET 0) p
 	CROSS JOIN LATERAL (
