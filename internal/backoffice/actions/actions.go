@@ -47,6 +47,9 @@ const (
 	ChangeEmail   Name = "change_email" // part of ResendReceipt, if it has a recipient
 	RetryAll      Name = "retry_all"    // retry a Group of operations
 	EraseCustomer Name = "erase_customer"
+
+	MarkSettled    Name = "mark_as_settled" // state that nothing more is owed on a PaymentIntent
+	UndoSettlement Name = "undo_settlement"
 )
 
 // Label returns the action's button text, such as "Check status".

@@ -30,13 +30,15 @@ const (
 type Approval struct {
 	ID          string // Request.ID
 	Action      Name
-	OpKey       once.Key // empty for ReturnPayment
+	OpKey       once.Key // empty unless the action is on an operation
 	SubjectType string
 	SubjectID   string
 	money.Money
 	Reason   string
 	Tracking orders.Tracking // for Ship; not set in lists
 	Consent  string          // see Request; not set in lists
+
+	Settlement SettlementParams // not set in lists
 
 	RequestedBy   string // user ID
 	RequestedName string
@@ -54,8 +56,15 @@ func (a Approval) auditFields() audit.Fields {
 	if a.IsErasure() {
 		return audit.Fields{"request": a.ID}
 	}
-	return audit.Fields{"request": a.ID, "amount": a.Amount, "currency": a.Currency}
+	fields := audit.Fields{"request": a.ID, "amount": a.Amount, "currency": a.Currency}
+	if a.IsSettlement() {
+		fields["payment_intent"], fields["repaid"] = a.Settlement.PaymentIntent, a.Settlement.Repaid
+	}
+	return fields
 }
+
+// IsSettlement reports whether the approval is for marking a payment as settled, or for undoing that.
+func (a Approval) IsSettlement() bool { return a.Action == MarkSettled || a.Action == UndoSettlement }
 
 // IsErasure reports whether the approval is for erasing the customer of an order. It then has no amount.
 func (a Approval) IsErasure() bool { return a.Action == EraseCustomer }
@@ -100,11 +109,16 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 	requester.RequestID = by.RequestID
 	r := Request{
 		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
-		Amount: a.Amount, Tracking: a.Tracking, Consent: a.Consent, Confirmed: true,
+		Amount: a.Amount, Tracking: a.Tracking, Consent: a.Consent, Settlement: a.Settlement, Confirmed: true,
 		approvedBy: by.Name,
 	}
-	if a.IsErasure() {
+	switch a.Action {
+	case EraseCustomer:
 		return s.RequestErasure(ctx, tx, a.OrderID(), r)
+	case MarkSettled:
+		return s.Settle(ctx, tx, r)
+	case UndoSettlement:
+		return s.Undo(ctx, tx, r)
 	}
 	return s.Perform(ctx, tx, r)
 }
@@ -192,10 +206,10 @@ func ApprovalsVersion(ctx context.Context, db postgres.DB) (version string, err 
 func requestApproval(ctx context.Context, tx pgx.Tx, a Approval, by auth.Actor) (Result, error) {
 	_, err := tx.Exec(ctx, `
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency,
-			reason, requested_by, requested_name, tracking, consent)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`,
+			reason, requested_by, requested_name, tracking, consent, settlement)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)`,
 		a.ID, a.Action, a.OpKey, a.SubjectType, a.SubjectID, a.Amount, a.Currency,
-		a.Reason, by.ID, by.Name, a.Tracking, a.Consent)
+		a.Reason, by.ID, by.Name, a.Tracking, a.Consent, a.Settlement)
 	if postgres.Code(err) == pgerrcode.UniqueViolation {
 		return Result{}, ErrTokenReused
 	}
@@ -240,7 +254,7 @@ func lockPendingApproval(ctx context.Context, tx pgx.Tx, id string) (Approval, e
 
 func getApproval(ctx context.Context, db postgres.DB, id, lockClause string) (Approval, error) {
 	found, err := queryAll[Approval](ctx, db, "an approval request", `
-		SELECT `+approvalColumns+`, tracking, consent,
+		SELECT `+approvalColumns+`, tracking, consent, settlement,
 			coalesce(decided_name, '') AS decided_name, decided_at, coalesce(decision, '') AS decision
 		FROM approval_requests
 		WHERE id = $1 `+lockClause, id)
@@ -282,4 +296,20 @@ func checkNoErasurePending(ctx context.Context, tx pgx.Tx, orderID int64) error 
 		return conflict("A request to erase this customer awaits approval. Reject it before changing the address.")
 	}
 	return nil
+}
+
+// checkNoRequestPending returns a Conflict if a refund, return or settlement of a PaymentIntent awaits approval.
+// Approving such a refund after a repayment would pay the customer twice. charge is empty for an orphan.
+func checkNoRequestPending(ctx context.Context, db postgres.DB, intentID string, charge once.Key) error {
+	pending, err := queryAll[Approval](ctx, db, "the pending approvals of "+intentID, `
+		SELECT action, requested_name
+		FROM approval_requests
+		WHERE state = 'pending' AND requested_at > `+approvalCutoff+`
+			AND ($1 IN (subject_id, settlement ->> 'payment_intent') OR action = $2 AND op_key = $3)
+		LIMIT 1`, intentID, Refund, charge)
+	if len(pending) == 0 {
+		return err
+	}
+	return conflict("%s has requested “%s” for this payment. Approve or reject that request first.",
+		pending[0].RequestedName, pending[0].Action.Label())
 }

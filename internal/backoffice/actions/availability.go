@@ -23,8 +23,10 @@ type Action struct {
 
 	Amount       money.Money    // the most that it can move, now or when a worker runs it
 	Partial      bool           // it accepts Request.Amount
+	Suggested    money.Money    // if Partial, the amount to offer instead of Amount; optional
 	Outcomes     []once.Outcome // the choices for Request.Outcome, if any
 	Irreversible bool           // it requires Request.Confirmed
+	Version      string         // identifies what was described; see SettlementParams
 
 	// Consent, if not empty, is the Request.Consent with which the actor makes the ConsentStatement. It records
 	// what the actor was shown, and when. See onceadmin.Consent.

@@ -38,15 +38,22 @@ type Request struct {
 	Confirmed bool            // the actor acknowledged that the action is irreversible
 	Consent   string          // Action.Consent, if the actor makes the ConsentStatement
 
+	Settlement SettlementParams // for MarkSettled and UndoSettlement
+
 	approvedBy string // the approver's name, after dual approval
 }
 
-// normalize checks that the actor has the role, and validates the fields that do not depend on the target.
-func (r *Request) normalize(role auth.Role) (err error) {
+// authorize checks that the actor has the role, and that the form token is valid.
+func (r *Request) authorize(role auth.Role) error {
 	if err := r.Actor.Require(role); err != nil {
 		return err
 	}
-	if err := CheckID(r.ID); err != nil {
+	return CheckID(r.ID)
+}
+
+// normalize authorizes r, and validates the fields that do not depend on the target.
+func (r *Request) normalize(role auth.Role) (err error) {
+	if err := r.authorize(role); err != nil {
 		return err
 	}
 	if r.Reason, err = audit.ParseReason(r.Reason); err != nil {

@@ -1,0 +1,207 @@
+package actions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/audit"
+	"shop/internal/backoffice/auth"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	"shop/internal/platform/postgres"
+)
+
+// SettlementParams are the parameters of MarkSettled and UndoSettlement. An approval request stores them.
+type SettlementParams struct {
+	ID            int64  `json:"id,omitempty"` // of the settlement to undo
+	PaymentIntent string `json:"payment_intent,omitempty"`
+	Repaid        int64  `json:"repaid,omitempty"`  // outside Stripe, in minor units
+	Version       string `json:"version,omitempty"` // the Action.Version that the actor was shown
+}
+
+// DescribeSettle returns the MarkSettled action for a PaymentIntent, and what it would settle.
+func (s *Service) DescribeSettle(
+	ctx context.Context, intentID string, by auth.Actor,
+) (Action, payments.Unsettled, error) {
+	a := Action{Name: MarkSettled}
+	u, err := payments.FindUnsettled(ctx, s.config.Pool, intentID)
+	if err == nil {
+		a, err = settleAction(ctx, s.config.Pool, u)
+	}
+	a.Unavailable, err = conflictMessage(err)
+	return s.restrict(a, by), u, err
+}
+
+// Settle marks a PaymentIntent as settled, or submits that for dual approval. It uses r's ID, Actor and Settlement, and
+// its Reason as the note. The caller must roll tx back after an error.
+func (s *Service) Settle(ctx context.Context, tx pgx.Tx, r Request) (Result, error) {
+	if err := r.authorize(auth.Operator); err != nil {
+		return Result{}, err
+	}
+	u, err := payments.LockUnsettled(ctx, tx, r.Settlement.PaymentIntent)
+	if err != nil {
+		return Result{}, err
+	}
+	a, err := settleAction(ctx, tx, u)
+	if err != nil {
+		return Result{}, err
+	}
+	if r.approvedBy != "" && r.Settlement.Version != a.Version {
+		return Result{}, conflict("The payment has changed since this request. Reject it, and submit a new one.")
+	}
+
+	r.Reason = strings.TrimSpace(r.Reason)
+	request := payments.SettleRequest{
+		PaymentIntent: u.PaymentIntent, Version: r.Settlement.Version, Repaid: r.Settlement.Repaid,
+		Note: r.Reason, Actor: r.Actor.Name,
+	}
+	if err := u.Check(request); err != nil {
+		return Result{}, err
+	}
+	return s.changeSettlement(ctx, tx, r, a, u.OrderID, func() (payments.Settlement, error) {
+		return payments.Settle(ctx, tx, request)
+	})
+}
+
+// DescribeUndo returns the UndoSettlement action for a settlement.
+func (s *Service) DescribeUndo(ctx context.Context, settled payments.Settlement, by auth.Actor) (Action, error) {
+	a, err := undoAction(ctx, s.config.Pool, settled)
+	a.Unavailable, err = conflictMessage(err)
+	return s.restrict(a, by), err
+}
+
+// Undo undoes a settlement, or submits that for dual approval. It uses r's ID, Actor and Reason, and the ID and Version
+// of r.Settlement. The caller must roll tx back after an error.
+func (s *Service) Undo(ctx context.Context, tx pgx.Tx, r Request) (Result, error) {
+	if err := r.normalize(auth.Operator); err != nil {
+		return Result{}, err
+	}
+	settled, err := payments.FindSettlement(ctx, tx, r.Settlement.ID)
+	if err != nil {
+		return Result{}, err
+	}
+	a, err := undoAction(ctx, tx, settled)
+	if err != nil {
+		return Result{}, err
+	}
+	if r.Settlement.Version != a.Version {
+		return Result{}, conflict("This form was opened for another settlement. Reload the page.")
+	}
+
+	r.Settlement.PaymentIntent, r.Settlement.Repaid = settled.PaymentIntent, settled.Repaid.Amount
+	return s.changeSettlement(ctx, tx, r, a, settled.OrderID, func() (payments.Settlement, error) {
+		return payments.UndoSettlement(ctx, tx, settled.ID, r.Actor.Name)
+	})
+}
+
+// changeSettlement calls apply and audits it, unless a needs approval first. orderID is 0 if there is no order.
+func (s *Service) changeSettlement(
+	ctx context.Context, tx pgx.Tx, r Request, a Action, orderID int64, apply func() (payments.Settlement, error),
+) (Result, error) {
+	subjectType, subjectID := payments.SubjectPaymentIntent, r.Settlement.PaymentIntent
+	if orderID != 0 {
+		subjectType, subjectID = orders.SubjectType, fmt.Sprint(orderID)
+	}
+	if r.approvedBy == "" && s.exceedsLimit(a.counted(a.Amount)) {
+		return requestApproval(ctx, tx, Approval{
+			ID: r.ID, Action: a.Name, SubjectType: subjectType, SubjectID: subjectID,
+			Money: a.Amount, Reason: r.Reason, Settlement: r.Settlement,
+		}, r.Actor)
+	}
+
+	settled, err := apply()
+	if err != nil {
+		return Result{}, err
+	}
+	after := audit.Fields{
+		"settlement": settled.ID, "payment_intent": settled.PaymentIntent,
+		"amount": a.Amount.Amount, "repaid": settled.Repaid.Amount, "currency": a.Amount.Currency,
+	}
+	if r.approvedBy != "" {
+		after["approved_by"] = r.approvedBy
+	}
+	auditID, err := r.Actor.Audit(ctx, tx, audit.Entry{
+		Action: string(a.Name), Reason: r.Reason, SubjectType: subjectType, SubjectID: subjectID, After: after,
+	})
+	return Result{AuditID: auditID}, err
+}
+
+// settleAction describes MarkSettled. It also returns a Conflict error if the action is unavailable.
+func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Action, error) {
+	a := Action{
+		Name: MarkSettled, Amount: u.Amount, Version: u.Version,
+		Description: "Records that nothing more is owed on this payment. Nothing is sent to Stripe.",
+	}
+	switch {
+	case u.Orphan:
+		a.Description += fmt.Sprintf(" The %s stays in your Stripe balance, and can no longer be returned from here "+
+			"or pay for an order.", u.Amount)
+		a.Warning = "If this payment's order is unpaid, or was lost and is sent again, it takes no other card. " +
+			"Once the order's charge has found the settlement, that cannot be undone."
+	case u.Owed.Amount > 0:
+		a.Description += fmt.Sprintf(" The customer is owed %s. What you have repaid counts as refunded.", u.Owed)
+	}
+	for _, r := range u.Reviews {
+		a.Description += fmt.Sprintf(" Accepts that Stripe shows %s for %s, where %s was expected.",
+			r.Received, r.Intent, r.Expected)
+	}
+
+	payment, _, err := payments.PaymentByIntent(ctx, db, u.PaymentIntent)
+	if err != nil {
+		return a, err
+	}
+	a.used = payment.Refunded.Amount // as for a refund
+	return a, checkNoRequestPending(ctx, db, u.PaymentIntent, payment.OpKey)
+}
+
+// undoAction describes UndoSettlement. It also returns a Conflict error if the action is unavailable.
+func undoAction(ctx context.Context, db postgres.DB, settled payments.Settlement) (Action, error) {
+	a := Action{
+		Name: UndoSettlement, Amount: settled.Amount,
+		Version: fmt.Sprint(settled.SettledAt.UnixMicro()), // after a restore, another settlement can get the same ID
+		Description: fmt.Sprintf("Withdraws the settlement of %s by %s. Whatever is still unresolved needs attention "+
+			"again. Nothing is sent to Stripe.", settled.Amount, settled.SettledBy),
+		Warning: undoWarning(settled.Repaid),
+	}
+	if err := payments.CheckUndo(ctx, db, settled); err != nil {
+		return a, err
+	}
+	payment, _, err := payments.PaymentByIntent(ctx, db, settled.PaymentIntent)
+	if err != nil {
+		return a, err
+	}
+	a.used = max(0, payment.Refunded.Amount-settled.Repaid.Amount) // a.Amount includes what was repaid
+	return a, checkNoRequestPending(ctx, db, settled.PaymentIntent, payment.OpKey)
+}
+
+func undoWarning(repaid money.Money) string {
+	if repaid.Amount == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The %s recorded as repaid becomes refundable again. If the customer did receive it, "+
+		"a refund would pay them twice.", repaid)
+}
+
+// SettlementEffect tells an approver what a request for MarkSettled or UndoSettlement would do.
+func (a Approval) SettlementEffect() string {
+	repaid := money.Money{Amount: a.Settlement.Repaid, Currency: a.Currency}
+	if a.Action == UndoSettlement {
+		return fmt.Sprintf("Withdraws the settlement of %s. %s", a.Settlement.PaymentIntent, undoWarning(repaid))
+	}
+	return fmt.Sprintf("Records that %s was repaid outside Stripe, and that nothing more is owed on %s.",
+		repaid, a.Settlement.PaymentIntent)
+}
+
+// conflictMessage returns the message of a Conflict error. It returns any other error unchanged.
+func conflictMessage(err error) (string, error) {
+	if e, ok := errors.AsType[*apperr.Error](err); ok && e.Kind == apperr.Conflict {
+		return e.Message, nil
+	}
+	return "", err
+}

@@ -1,0 +1,5 @@
+-- +goose Up
+
+-- What a request to mark a payment as settled, or to undo that, would record. Version 0.5.0 can list and reject such a
+-- request. It cannot approve one, because the request names no operation.
+ALTER TABLE approval_requests ADD COLUMN settlement jsonb NOT NULL DEFAULT '{}';
