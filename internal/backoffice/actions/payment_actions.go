@@ -104,10 +104,15 @@ var refund = definition{
 			pending := money.Money{Amount: t.awaitingApproval, Currency: available.Currency}
 			description += fmt.Sprintf(" Another %s is awaiting approval.", pending)
 		}
-		return Action{
+		a := Action{
 			Description: description, Amount: available, Partial: true, Irreversible: true,
 			used: t.refunded(), // splitting a refund must not avoid approval
 		}
+		if t.owed > t.awaitingApproval {
+			a.Suggested = money.Money{Amount: t.owed - t.awaitingApproval, Currency: available.Currency}
+			a.Description += fmt.Sprintf(" The customer is owed %s from a refund that failed.", a.Suggested)
+		}
+		return a
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		requested, _, err := payments.RequestRefund(ctx, c.tx, c.config.Ops, payments.RefundRequest{

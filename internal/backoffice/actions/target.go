@@ -18,6 +18,9 @@ import (
 	"shop/internal/platform/postgres"
 )
 
+// maxPerOrder limits a query for the debts or settlements of one order.
+const maxPerOrder = 1000
+
 // target is an operation with the related state that determines which actions are available.
 type target struct {
 	once.Operation
@@ -29,6 +32,7 @@ type target struct {
 	order            orders.Order      // of the payment
 	disputes         payments.Disputes // of order
 	awaitingApproval int64             // requested refunds of payment, in minor units
+	owed             int64             // failed refunds of payment, in minor units
 	orphan           money.Money       // the payment that an event is about, if it has no order
 }
 
@@ -88,6 +92,15 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	}
 	if t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, t.Key); err != nil {
 		return err
+	}
+	debts, err := payments.Debts(ctx, db, payments.ExceptionFilter{OrderID: t.payment.OrderID, Limit: maxPerOrder})
+	if err != nil {
+		return err
+	}
+	for _, d := range debts {
+		if d.PaymentIntent == t.payment.ProviderRef {
+			t.owed = d.Amount.Amount
+		}
 	}
 	if !t.payment.IsInitial() {
 		return nil
