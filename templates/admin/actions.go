@@ -41,6 +41,7 @@ var actionTitles = map[string]string{
 	"key.add":                  "API key created",
 	"key.revoke":               "API key revoked",
 	"mark_as_delivered":        "Marked as delivered",
+	"mark_as_settled":          "Marked as settled",
 	"product.import":           "Products imported",
 	"product.update":           "Product updated",
 	"queue.pause":              "Queue paused",
@@ -59,6 +60,7 @@ var actionTitles = map[string]string{
 	"sign_in.throttled":        "Sign-in rate limited",
 	"sign_in.wrong_code":       "Two-factor authentication failed",
 	"sign_in.wrong_password":   "Sign-in failed",
+	"undo_settlement":          "Settlement undone",
 	"user.add":                 "User added",
 	"user.disable":             "User disabled",
 	"user.enable":              "User enabled",
@@ -83,12 +85,14 @@ type ActionForm struct {
 	Unavailable       string // reason; empty if the action is available
 	ActionID          string
 	AsOf              string // when a group of operations was counted, in RFC 3339; otherwise empty
-	Amount            string // decimal, such as "12.50"; empty hides the field
+	Version           string // of what the form describes; optional
+	Amount            string // decimal, such as "12.50"; see HasAmount
 	MaxAmount         money.Money
 	Outcomes          []string // options, if the action takes an outcome
 	Outcome           string   // selected option
 	Tracking          bool     // asks for a carrier and a tracking number
 	Recipient         bool     // asks for a corrected email address
+	Settles           bool     // asks for a note, and how much of MaxAmount was repaid
 	Irreversible      bool     // asks for confirmation
 	Destructive       bool     // has a red button
 	Consent           string   // the value of the consent checkbox; empty hides it
@@ -97,6 +101,9 @@ type ActionForm struct {
 	RequiresApproval  bool        // at MaxAmount
 	ApprovalThreshold money.Money // amounts up to this need no approval
 }
+
+// HasAmount reports whether the form asks for an amount. What was repaid has no default: only the operator knows it.
+func (f ActionForm) HasAmount() bool { return f.Amount != "" || f.Settles && f.MaxAmount.Amount > 0 }
 
 // suggestedAction returns the index of the action to highlight, or -1. It skips actions that need consent, because
 // they can repeat an effect.

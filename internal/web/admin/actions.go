@@ -24,8 +24,8 @@ import (
 	views "shop/templates/admin"
 )
 
-// actionPage is the confirmation form for an action on an operation, a group of them, an order, an outbox message or an
-// orphan payment.
+// actionPage is the confirmation form for an action on an operation, a group of them, an order, an outbox message, a
+// PaymentIntent or a settlement.
 type actionPage struct {
 	views.ActionView
 	target  member // identifies the target in JSON
@@ -106,7 +106,8 @@ func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, ear
 	if actions.CheckID(v.Action.ActionID) != nil {
 		v.Action.ActionID = actions.NewID()
 	}
-	if v.Action.Amount != "" {
+	v.Action.Version = cmp.Or(earlier.Get("version"), v.Action.Version) // correcting a field must not hide a change
+	if v.Action.HasAmount() {
 		v.Action.Amount = cmp.Or(earlier.Get("amount"), v.Action.Amount)
 	}
 	return httpx.Render(c, status, views.ActionPage(v))
@@ -216,13 +217,13 @@ func actionForm(targetURL string, action actions.Action) views.ActionForm {
 		Description: action.Description, Warning: action.Warning, Unavailable: action.Unavailable,
 		MaxAmount: action.Amount, Irreversible: action.Irreversible, Tracking: action.Name == actions.Ship,
 		RequiresApproval: action.RequiresApproval, ApprovalThreshold: action.ApprovalThreshold,
-		Recipient: action.Name == actions.ResendReceipt,
-		Consent:   action.Consent, NeedsConsent: action.NeedsConsent, ConsentStatement: actions.ConsentStatement,
+		Recipient: action.Name == actions.ResendReceipt, Version: action.Version,
+		Consent: action.Consent, NeedsConsent: action.NeedsConsent, ConsentStatement: actions.ConsentStatement,
 	}
 	// Marking an email as delivered cannot be undone either, but it only records what has already happened.
 	form.Destructive = action.Irreversible && action.Name != actions.MarkDelivered
 	if action.Partial {
-		form.Amount = action.Amount.Decimal()
+		form.Amount = cmp.Or(action.Suggested, action.Amount).Decimal()
 	}
 	for _, outcome := range action.Outcomes {
 		form.Outcomes = append(form.Outcomes, string(outcome))

@@ -96,6 +96,7 @@ func (a *Admin) pageRoutes(r gin.IRouter, k *httpx.Kit) {
 	for _, l := range append(a.leaseEventLists(),
 		a.operationsList(), a.leasesList(), a.holdersList(), a.replaysList(), a.replaySourcesList(),
 		a.ordersList(), a.paymentsList(), a.reviewsList(), a.disputesList(), a.orphansList(), a.refundsList(),
+		a.owedList(), a.settlementsList(),
 		a.receiptsList(), a.outboxList(), a.stripeEventsList(), a.deliveriesList(), a.endpointsList(),
 	) {
 		a.listRoutes(r, k, l)

@@ -109,6 +109,9 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 			return err
 		}
 	}
+	if r.IsSettlement() {
+		v.Row.Effect, v.Row.OperationURL = r.SettlementEffect(), settlementSubjectURL(r.SubjectType, r.SubjectID)
+	}
 	if r.Consent != "" {
 		v.Row.Effect = "Sends the request again, and withdraws any request to abandon it. " +
 			"The requester has stated: “" + actions.ConsentStatement + "”"

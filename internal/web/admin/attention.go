@@ -63,15 +63,17 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 
 	e := o.exceptions
 	add(e.Disputes, "dispute needs", "disputes need", "a response",
-		"Submit evidence in Stripe before the deadline.", "/admin/payments/disputes")
+		"Submit evidence in Stripe before the deadline, or accept the dispute there.", "/admin/payments/disputes")
 	add(e.Reviews, "payment has", "payments have", "an unexpected amount",
-		"Compare the payment in Stripe with its order.", "/admin/payments/reviews")
+		"Compare the payment in Stripe with its order. Correct it there, or mark it as settled.",
+		"/admin/payments/reviews")
 	add(e.Orphans, "payment has", "payments have", "no order",
-		"Find out who paid, then return the payment.", "/admin/payments/orphans")
+		"Find out who paid. Return the payment, or mark it as settled if they have the goods or were repaid.",
+		"/admin/payments/orphans")
 	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
 		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
-	add(e.OwedRefunds, "refund", "refunds", "failed",
-		"Repay the customer another way.", "/admin/refunds?state=failed")
+	add(e.OwedRefunds, "refund is", "refunds are", "owed",
+		"Refund again, or repay the customer another way and mark the payment as settled.", "/admin/payments/owed")
 	add(int64(o.approvals), "request needs", "requests need", "approval",
 		"Approve or reject it before it expires.", "/admin/approvals")
 
@@ -139,7 +141,8 @@ func stuckAdvice(kind string, reason once.Reason) string {
 		return "Hold the parcel and check the payment in Stripe. To send it anyway, ship the order again."
 	case payments.ReasonAmountMismatch:
 		if kind == payments.ChargeKind {
-			return "Refund or cancel the payment in Stripe, then use Check status. The customer can then pay again."
+			return "Refund or cancel the payment in Stripe, then use Check status. The customer can then pay again. " +
+				"If the card takes no refund, repay the customer and use Mark as settled on the order's page."
 		}
 		return "Abandon the operation to record Stripe's amount."
 	case receipts.ReasonPossiblyDelivered:

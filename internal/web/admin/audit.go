@@ -35,7 +35,7 @@ func auditActionOptions() (options []views.FilterOption) {
 		for _, name := range actions.All {
 			add(step + string(name))
 		}
-		add(step + string(actions.EraseCustomer))
+		add(step+string(actions.EraseCustomer), step+string(actions.MarkSettled), step+string(actions.UndoSettlement))
 	}
 	add("charge", string(actions.RetryAll), string(actions.Republish), string(actions.ChangeEmail))
 	add("product.update", "product.import", "alert.dismiss")
@@ -102,6 +102,8 @@ func auditSubjectURL(e audit.Entry) string {
 		return usersPath
 	case e.SubjectType == orders.SubjectType || e.OpKey != "":
 		return subjectURL(e.SubjectType, e.SubjectID)
+	case e.After["repaid"] != nil:
+		return settlementSubjectURL(e.SubjectType, e.SubjectID)
 	case e.SubjectType == payments.SubjectPaymentIntent:
 		return returnURL(e.SubjectID)
 	}
@@ -155,6 +157,10 @@ func nextStepText(e audit.Entry) string {
 			e.After["retried"], e.After["skipped"])
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."
+	case name == actions.MarkSettled:
+		return "The payment is settled. Nothing was sent to Stripe."
+	case name == actions.UndoSettlement:
+		return "Whatever is still unresolved is on the overview again. Nothing was sent to Stripe."
 	case name == actions.MarkDelivered:
 		return "The email is recorded as sent. Nothing was sent again."
 	case name == actions.Abandon && e.After["state"] == string(once.Done):

@@ -171,13 +171,13 @@ func customerStat(o orders.Order) views.Stat {
 	return views.Stat{Label: "Customer", Text: o.Name, Note: o.Email, URL: search}
 }
 
-// orderSections returns the tables on an order's page. Disputes and reviews come first, if there are any.
+// orderSections returns the tables on an order's page. Exceptions and settlements come first, if there are any.
 func (a *Admin) orderSections(
 	ctx context.Context, o orders.Order, ops []once.Operation,
 ) ([]views.Section, error) {
 	var r listResult
 	q := newQuery(url.Values{"order": {o.SubjectID()}}, pageSize)
-	if err := r.embed(ctx, q, a.disputesList(), a.reviewsList()); err != nil {
+	if err := r.embed(ctx, q, a.owedList(), a.disputesList(), a.reviewsList(), a.settlementsList()); err != nil {
 		return nil, err
 	}
 	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })

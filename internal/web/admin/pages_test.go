@@ -73,7 +73,7 @@ func TestBanner_ReportsEachProblem(t *testing.T) {
 		"1 payment has an unexpected amount": {exceptions: payments.Exceptions{Reviews: 1}},
 		"1 payment has no order":             {exceptions: payments.Exceptions{Orphans: 1}},
 		"2 authorizations expire":            {exceptions: payments.Exceptions{ExpiringAuthorizations: 2}},
-		"1 refund failed":                    {exceptions: payments.Exceptions{OwedRefunds: 1}},
+		"1 refund is owed":                   {exceptions: payments.Exceptions{OwedRefunds: 1}},
 		"could not be published":             {backlog: outbox.Backlog{Pending: 1, Parked: 1}},
 		"waiting for a relay":                {backlog: outbox.Backlog{Pending: 1, Lag: time.Hour}},
 		"3 requests need approval":           {approvals: 3},

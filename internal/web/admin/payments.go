@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"once"
+	"shop/internal/backoffice/actions"
 	"shop/internal/payments"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -21,13 +22,13 @@ func paymentFilter(q query, states ...string) (payments.ListFilter, []views.Filt
 func (a *Admin) paymentsList() listing {
 	return listing{
 		path: "payments", title: "Payments", read: a.readPayments,
-		lead: "Authorized and captured payments, disputes and mismatches with Stripe.",
+		lead: "Authorized and captured payments, owed refunds, disputes and mismatches with Stripe.",
 		extend: func(ctx context.Context, q query, r *listResult) error {
-			lists := []listing{a.reviewsList(), a.disputesList()}
+			lists := []listing{a.owedList(), a.reviewsList(), a.disputesList()}
 			if q.Get("order") == "" {
 				lists = append(lists, a.orphansList())
 			}
-			return r.embed(ctx, q, lists...)
+			return r.embed(ctx, q, append(lists, a.settlementsList())...)
 		},
 	}
 }
@@ -119,7 +120,7 @@ func captureFields(c payments.Capture) []field {
 	}
 }
 
-// exceptionFilter parses the filters of the reviews, disputes and orphans lists.
+// exceptionFilter parses the filters of the lists of payment exceptions.
 func exceptionFilter(q query) (payments.ExceptionFilter, []views.FilterField) {
 	order, number := orderField(q)
 	at, ref := q.timeCursor()
@@ -129,7 +130,7 @@ func exceptionFilter(q query) (payments.ExceptionFilter, []views.FilterField) {
 func (a *Admin) reviewsList() listing {
 	return listing{
 		path: "payments/reviews", title: "Amount mismatches", read: a.readReviews,
-		lead: "Stripe reports a different amount than expected. Each stays here until it is refunded or reconciled.",
+		lead: "Stripe reports a different amount than expected. Each stays here until it is corrected or settled.",
 	}
 }
 
@@ -151,6 +152,7 @@ func (a *Admin) readReviews(ctx context.Context, q query) (listResult, error) {
 			col("note", "Details", textCell(r.Note)),
 			col("op_key", "Operation", keyCell(r.OpKey)),
 			num("found_at", "Detected", ageCell(r.FoundAt)),
+			col("settle_url", "Action", actionCell(intentURL(r.PaymentIntent), actions.MarkSettled)),
 		}
 	})
 	return listResult{fields: fields, next: next, sections: oneSection("reviews", table, "No mismatches.")}, err
@@ -173,9 +175,13 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 		if d.ClosedAt == nil {
 			due = countdownCell(d.EvidenceDueAt)
 		}
+		order := optionalOrderCell(d.OrderID)
+		if d.OrderID == 0 {
+			order.Note = d.PaymentIntent
+		}
 		return []field{
 			col("id", "Dispute", a.stripeCell(d.ID)),
-			col("order", "Order", orderCell(d.OrderID)),
+			col("order", "Order", order),
 			data("payment", d.Payment),
 			col("state", "State", badgeCell(d.State)),
 			num("amount", "Amount", moneyCell(d.Amount)),
@@ -184,6 +190,7 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 			col("evidence_due_at", "Evidence due", due),
 			num("opened_at", "Opened", ageCell(d.OpenedAt)),
 			num("closed_at", "Closed", optionalAgeCell(d.ClosedAt)),
+			data("payment_intent", d.PaymentIntent),
 		}
 	})
 	return listResult{fields: fields, next: next, sections: oneSection("disputes", table, "No disputes.")}, err
@@ -234,7 +241,8 @@ func (a *Admin) explainDisputes(ctx context.Context, op once.Operation) (text st
 func (a *Admin) orphansList() listing {
 	return listing{
 		path: "payments/orphans", title: "Orphan payments", read: a.readOrphans,
-		lead: "Payments in Stripe that match no order. Return a payment unless its order will be retried.",
+		lead: "Payments in Stripe that match no order. Unless its order will be sent again, return a payment, " +
+			"or mark it as settled if the customer has the goods or was repaid.",
 	}
 }
 
@@ -246,16 +254,29 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 	})
 
 	table := tableOf(list, func(o payments.OrphanPayment) []field {
-		form := returnURL(o.Intent)
+		form, settle := returnURL(o.Intent), actionCell(intentURL(o.Intent), actions.MarkSettled)
+		state, amount := badgeCell("captured"), moneyCell(o.Amount)
+		switch {
+		case o.Uncaptured:
+			state, settle = badgeCell("authorized"), cell{}
+		case o.Disputed:
+			state = badgeCell("disputed")
+		}
+		if o.Held != o.Amount {
+			amount.Note = o.Held.Format() + " still held"
+		}
 		return []field{
 			col("provider_ref", "Stripe ID", a.stripeCell(o.Intent)),
-			num("amount", "Amount", moneyCell(o.Amount)),
+			col("state", "State", state),
+			num("amount", "Amount", amount),
+			data("held", o.Held.Amount),
 			data("currency", o.Amount.Currency),
 			col("order_id", "Order ID", shortIDCell(o.OrderPublicID, "")),
 			col("note", "Details", textCell(o.Note)),
 			num("created_at", "Created", ageCell(o.CreatedAt)),
 			num("seen_at", "Detected", ageCell(o.SeenAt)),
-			col("return_url", "Action", cell{Value: form, Text: "Return payment", URL: form}),
+			col("return_url", "In Stripe", cell{Value: form, Text: "Return payment", URL: form}),
+			col("settle_url", "Outside Stripe", settle),
 		}
 	})
 	return listResult{next: next, sections: oneSection("orphans", table, "No orphan payments.")}, err

@@ -43,6 +43,8 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	a.actionRoutes(r, k, "/groups/:kind/:state/:reason/actions/retry_all", a.loadRetryAllAction, a.submitAction)
 	a.actionRoutes(r, k, "/outbox/:id/actions/republish", a.loadRepublishAction, a.submitAction)
 	a.actionRoutes(r, k, "/orphans/:intent/actions/return_payment", a.loadReturnAction, a.submitAction)
+	a.actionRoutes(r, k, "/payments/:intent/actions/mark_as_settled", a.loadSettleAction, a.submitAction)
+	a.actionRoutes(r, k, "/payments/settlements/:id/actions/undo_settlement", a.loadUndoAction, a.submitAction)
 	a.actionRoutes(r, k, "/orders/:number/actions/erase_customer", a.loadEraseAction, a.submitErasure) // admins only
 	r.POST("/alerts/:code", k.Page(a.dismissAlert))
 	r.GET("/alerts/:code", k.Page(func(c *gin.Context) error { return httpx.SeeOther(c, "/admin") })) // after sign-in

@@ -87,6 +87,8 @@ func TestRoutes_EveryFormIsReachable(t *testing.T) {
 	f := newFixture(t)
 	root := f.newUser("root", auth.Admin)
 	f.addOrphan()
+	_, err := f.Settle(f.IntentID(f.owed(500)), 0)
+	require.NoError(t, err)
 	f.addStuckCharges(1, 2, "permission_denied")
 	require.NoError(t, alerts.Raise(t.Context(), f.Pool, alerts.Alert{Code: "test"}))
 	root.post(refundURL(f.Paid()), newForm("amount", "15")).want(303)

@@ -103,6 +103,14 @@ func orderCell(number int64) cell {
 	return c
 }
 
+// optionalOrderCell is orderCell for a row that can be about an orphan payment, whose order number is 0.
+func optionalOrderCell(number int64) cell {
+	if number == 0 {
+		return cell{Text: "No order"}
+	}
+	return orderCell(number)
+}
+
 func subjectCell(subjectType, id string) cell {
 	if id == "" {
 		return cell{}
@@ -132,11 +140,11 @@ func withCountdown(c cell, label string, t *time.Time) cell {
 // stateTone returns the badge color for the state of any object.
 func stateTone(state string) ui.NoticeKind {
 	switch state {
-	case "stuck", "failed", "needs_review", "parked", "orphan", "disabled", "lost", "needs_response":
+	case "stuck", "failed", "needs_review", "parked", "orphan", "disabled", "lost", "needs_response", "disputed":
 		return ui.NoticeDanger
 	case "waiting", "payment_failed", "declined", "requested":
 		return ui.NoticeWarn
-	case "succeeded", "paid", "shipped", "published", "handled", "captured", "enabled", "won":
+	case "succeeded", "paid", "shipped", "published", "handled", "captured", "enabled", "won", "settled":
 		return ui.NoticeOK
 	case "running", "authorized":
 		return ui.NoticeInfo

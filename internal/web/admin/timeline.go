@@ -91,7 +91,7 @@ func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []once.Op
 			}
 		}
 	}
-	return t, t.addOrder(ctx, o)
+	return t, errors.Join(t.addOrder(ctx, o), t.addDebts(ctx, o.ID))
 }
 
 func nonEmpty(values ...string) []string {

@@ -1,0 +1,94 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+
+	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/payments"
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/money"
+	views "shop/templates/admin"
+)
+
+const settlementsPath = "/admin/payments/settlements"
+
+// intentURL and settlementURL are the prefixes of actions' URLs. They are not pages.
+func intentURL(intentID string) string { return "/admin/payments/" + url.PathEscape(intentID) }
+func settlementURL(id int64) string    { return fmt.Sprintf("%s/%d", settlementsPath, id) }
+
+// settlementSubjectURL returns the order's page or, for an orphan, the page that lists orphans and settlements.
+func settlementSubjectURL(subjectType, id string) string {
+	if subjectType == payments.SubjectPaymentIntent {
+		return "/admin/payments#orphans"
+	}
+	return subjectURL(subjectType, id)
+}
+
+// actionCell links to the form of an action.
+func actionCell(targetURL string, name actions.Name) cell {
+	form := targetURL + "/actions/" + string(name)
+	return cell{Value: form, Text: name.Label(), URL: form}
+}
+
+func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
+	intentID := c.Param("intent")
+	action, u, err := a.Actions.DescribeSettle(c.Request.Context(), intentID, actorOf(c))
+
+	page.List, page.ListURL, page.target = "Payments", "/admin/payments", member{"payment_intent", intentID}
+	page.Operation = views.OperationRow{Kind: "payment", Subject: intentID, URL: page.ListURL}
+	if u.OrderID != 0 {
+		page.Operation.URL = orderURL(u.OrderID)
+	}
+	page.Action = actionForm(intentURL(intentID), action)
+	page.Action.Settles, page.Action.MaxAmount = true, u.Owed
+	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
+		if action.Unavailable != "" { // there may be no currency to parse the amount in
+			return actions.Result{}, apperr.New(apperr.Conflict, "%s", action.Unavailable)
+		}
+		amount := formOf(c).Get("amount")
+		if u.Owed.Amount == 0 {
+			amount = cmp.Or(amount, "0") // the form has no such field
+		}
+		repaid, err := money.Parse(amount, u.Amount.Currency)
+		if err != nil {
+			return actions.Result{}, apperr.InvalidField("amount", "Enter an amount from 0 to %s.", u.Owed.Decimal())
+		}
+		params := actions.SettlementParams{PaymentIntent: intentID, Repaid: repaid.Amount}
+		return a.Actions.Settle(ctx, tx, settlementRequest(c, params))
+	}
+	return page, err
+}
+
+func (a *Admin) loadUndoAction(c *gin.Context) (page actionPage, err error) {
+	s, err := payments.FindSettlement(c.Request.Context(), a.Pool, numericParam(c, "id"))
+	if err != nil {
+		return page, err
+	}
+	action, err := a.Actions.DescribeUndo(c.Request.Context(), s, actorOf(c))
+
+	page.List, page.ListURL, page.target = "Settlements", settlementsPath, member{"settlement", s.ID}
+	page.Operation = views.OperationRow{
+		Kind: "payment", Subject: s.PaymentIntent, URL: settlementsPath, State: settlementStateCell(s).Text,
+	}
+	if s.OrderID != 0 {
+		page.Operation.URL = orderURL(s.OrderID)
+	}
+	page.Action = actionForm(settlementURL(s.ID), action)
+	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
+		return a.Actions.Undo(ctx, tx, settlementRequest(c, actions.SettlementParams{ID: s.ID}))
+	}
+	return page, err
+}
+
+// settlementRequest completes params from the submitted form.
+func settlementRequest(c *gin.Context, params actions.SettlementParams) actions.Request {
+	form := formOf(c)
+	params.Version = form.Get("version")
+	return actions.Request{ID: form.Get(tokenField), Actor: actorOf(c), Reason: form.Get("reason"), Settlement: params}
+}

@@ -1,0 +1,135 @@
+package admin_test
+
+import (
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
+	"shop/internal/orders"
+)
+
+const (
+	settleLink = "a[href$='/mark_as_settled']"
+	undoLink   = "a[href$='/undo_settlement']"
+)
+
+// owed returns a paid order of $36.00 with a failed refund of amount.
+func (f *fixture) owed(amount int64) orders.Order {
+	order, charge := f.Place("pm_card_refundFail")
+	f.Succeed(charge)
+	f.loseRefund(order, amount)
+	return order
+}
+
+// loseRefund adds amount to the debt of an order from owed.
+func (f *fixture) loseRefund(order orders.Order, amount int64) {
+	f.Succeed(f.RequestRefund(order, "rfd_"+orders.NewToken(), amount))
+	f.Advance(time.Minute)
+	f.Notify("refund.updated", f.IntentID(order))
+}
+
+// openForm follows a link on a page, and returns the form that it leads to, with a reason and the given pairs.
+func (b *browser) openForm(page, link string, pairs ...string) (path string, form url.Values) {
+	b.T.Helper()
+	path = b.get(page).want(200).href(link)
+	return path, with(b.get(path).want(200).form(path, "reason", "wired to Ada"), pairs...)
+}
+
+func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	bob, page := f.newUser("bob", auth.Operator), "/admin/orders/"+f.owed(900).SubjectID()
+	list := bob.get("/admin").href(`#tasks li:contains("1 refund is owed") a`)
+	refund := bob.get(list).want(200, "ada@example.com", "$9.00", f.Debts()[0].Cause).href("a[href$='/refund']")
+	require.Equal(t, "9.00", bob.get(refund).value("#amount"))
+	bob.get(page).want(200, "Owed refunds", "Refund owed")
+
+	path, form := bob.openForm(list, settleLink, "amount", "8.00")
+	f.newUser("vic", auth.Viewer).get(path).want(200, "operator role")
+	for _, amount := range []string{"", "-1", "nine", "9.01"} {
+		bob.post(path, with(form, "amount", amount)).wantInvalid("amount")
+	}
+	require.Equal(t, "8.00", bob.post(path, with(form, "reason", " ")).wantInvalid("reason").value("#amount"))
+	require.Len(t, f.Debts(), 1)
+
+	bob.get(bob.post(path, form).redirect()).want(200, "Marked as settled", "wired to Ada")
+	bob.get(bob.post(path, form).redirect()).want(200, "Already submitted")
+	bob.post(path, with(form, "action_id", actions.NewID())).want(409, "settle")
+	require.Empty(t, f.Debts())
+	bob.get(page).want(200, "wired to Ada", "by bob, $8.00 of $9.00 repaid")
+	bob.get(refund).want(200, "up to $28.00")
+
+	path, form = bob.openForm(page, undoLink)
+	bob.post(path, with(form, "reason", "")).wantInvalid("reason")
+	bob.post(path, with(form, "version", "1")).want(409, "another settlement")
+	bob.post(path, form).want(303)
+	bob.post(path, with(form, "action_id", actions.NewID())).want(409, "already")
+	require.Zero(t, bob.get(page).want(200, "Settlement undone", "Owed refunds").count(undoLink))
+	require.Equal(t, []int{1, 1}, []int{f.audited("mark_as_settled"), f.audited("undo_settlement")})
+}
+
+func TestSettleForm_RefusesAStalePageOrRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, bob, order := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), f.owed(1100)
+	path, form := ada.openForm("/admin/payments/owed", settleLink, "amount", "11.00")
+	f.loseRefund(order, 1200)
+	corrected := ada.post(path, with(form, "amount", "")).form(path, "amount", "11.00", "reason", "wired")
+	ada.post(path, corrected).want(409, "changed")
+
+	request := ada.post(ada.openForm("/admin/payments/owed", settleLink, "amount", "12.00")).redirect()
+	f.loseRefund(order, 1300)
+	bob.post(request, approve).want(409, "has changed since this request")
+	require.Len(t, f.Debts(), 1)
+	require.Zero(t, f.audited("approve.mark_as_settled"))
+}
+
+func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, bob := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator)
+	order := f.owed(600)
+	page := "/admin/orders/" + order.SubjectID()
+	ada.post(ada.openForm(page, settleLink, "amount", "6.00")).want(303)
+	f.loseRefund(order, 500) // over the limit only together with the first repayment
+	path, form := ada.openForm(page, settleLink, "amount", "1.00")
+
+	refund := bob.post(refundURL(order), newForm("amount", "5.00")).redirect()
+	ada.post(path, form).want(409, "bob has requested “Refund”")
+	bob.post(refund, reject).want(303)
+
+	request := ada.post(path, form).redirect()
+	ada.post(path, with(form, "action_id", actions.NewID())).want(409, "ada has requested “Mark as settled”")
+	bob.get(request).want(200, "Mark as settled $5.00", "$1.00 was repaid")
+	require.Len(t, f.Debts(), 1)
+	bob.post(request, approve).want(303)
+	ada.get(page).want(200, "by ada, $1.00 of $5.00 repaid")
+
+	request = ada.post(ada.openForm(page, undoLink)).redirect()
+	require.Empty(t, f.Debts())
+	bob.post(request, approve).want(303)
+	require.Len(t, f.Debts(), 1)
+}
+
+func TestOrphans_ShowDisputesAndWhatIsHeld(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	restore := f.Backup()
+	_, charge := f.Place("pm_card_createDispute")
+	disputed, refunded := f.Succeed(charge).ProviderRef, f.IntentID(f.Paid())
+	restore()
+	f.RefundInStripe(refunded, 600)
+	f.Advance(time.Hour)
+	for _, intent := range []string{disputed, refunded} {
+		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	}
+	f.RunSyncs()
+
+	vic := f.newUser("vic", auth.Viewer)
+	vic.get("/admin/payments/orphans").want(200, "disputed", "$30.00 still held")
+	vic.get("/admin/payments/disputes").want(200, "No order", disputed)
+}
