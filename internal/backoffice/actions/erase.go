@@ -122,6 +122,7 @@ type customer struct {
 	numbers, publicIDs []string
 	unshipped          []string             // order numbers
 	keys               map[int64][]once.Key // by order
+	intents            map[int64][]string   // PaymentIntent IDs, by order
 	inFlight           []string             // descriptions
 }
 
@@ -136,7 +137,7 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		return c, ErrNoCustomer
 	}
 
-	c.email, c.keys = orders.StoredEmail(email), map[int64][]once.Key{}
+	c.email, c.keys, c.intents = orders.StoredEmail(email), map[int64][]once.Key{}, map[int64][]string{}
 	var names []string // on the orders that still have the address
 	for _, o := range found {
 		if strings.EqualFold(o.Email, c.email) {
@@ -152,6 +153,9 @@ func lockCustomer(ctx context.Context, tx pgx.Tx, email string) (c customer, err
 		c.ids, c.numbers = append(c.ids, o.ID), append(c.numbers, o.SubjectID())
 		c.publicIDs = append(c.publicIDs, o.PublicID)
 		if err := c.addWork(ctx, tx, o); err != nil {
+			return c, err
+		}
+		if err := c.addDebts(ctx, tx, o); err != nil {
 			return c, err
 		}
 	}
@@ -199,9 +203,29 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 		opstore.Filter{SubjectType: orders.SubjectType, SubjectIDs: []string{o.SubjectID()}})
 	for _, op := range ops {
 		c.keys[o.ID] = append(c.keys[o.ID], op.Key)
+		if op.Kind == payments.ChargeKind && op.ProviderRef != "" {
+			c.intents[o.ID] = append(c.intents[o.ID], op.ProviderRef)
+		}
 		if op.State != once.Done && !receipts.AwaitsRecipient(op) { // its next attempt cancels that email
 			c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has a %s %s operation", o.ID, op.State, op.Kind))
 		}
+	}
+	return err
+}
+
+// addDebts makes an owed refund hold up the erasure, which would lose whom to repay. It also adds the order's settled
+// PaymentIntents. Call it after addWork, because a refund that is in flight can become a debt.
+func (c *customer) addDebts(ctx context.Context, tx pgx.Tx, o orders.Order) error {
+	debts, err := payments.Debts(ctx, tx, payments.ExceptionFilter{OrderID: o.ID, Limit: maxPerOrder})
+	if err != nil {
+		return err
+	}
+	for _, d := range debts {
+		c.inFlight = append(c.inFlight, fmt.Sprintf("order %d is owed a refund of %s", o.ID, d.Amount))
+	}
+	settlements, err := payments.Settlements(ctx, tx, payments.ListFilter{OrderID: o.ID, Limit: maxPerOrder})
+	for _, s := range settlements {
+		c.intents[o.ID] = append(c.intents[o.ID], s.PaymentIntent)
 	}
 	return err
 }
@@ -263,14 +287,24 @@ func (c *customer) redactOrder(ctx context.Context, tx pgx.Tx, o orders.Order) e
 			return err
 		}
 	}
-	err := buyer.Update(ctx, tx, []any{o.SubjectID()}, redact.Table{
+	for _, intent := range c.intents[o.ID] { // the subject of actions while the order was lost in a restore
+		if err := redactActions(ctx, tx, buyer, payments.SubjectPaymentIntent, intent); err != nil {
+			return err
+		}
+	}
+	return redactActions(ctx, tx, buyer, orders.SubjectType, o.SubjectID())
+}
+
+// redactActions removes the buyer from the approval requests and audit entries about a subject.
+func redactActions(ctx context.Context, tx pgx.Tx, buyer redact.Person, subjectType, subjectID string) error {
+	err := buyer.Update(ctx, tx, []any{subjectType, subjectID}, redact.Table{
 		Name: "approval_requests", Columns: []string{"reason", "decision"},
-		Where: `subject_type = 'order' AND subject_id = $1`,
+		Where: `subject_type = $1 AND subject_id = $2`,
 	})
 	if err != nil {
 		return err
 	}
-	return audit.Redact(ctx, tx, buyer, orders.SubjectType, o.SubjectID())
+	return audit.Redact(ctx, tx, buyer, subjectType, subjectID)
 }
 
 // redactResponse changes a stored API response about one of buyer's orders to match the erased records.

@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
 	"shop/internal/receipts"
 )
 
@@ -51,6 +53,39 @@ func TestErase_RequiresASecondOperator(t *testing.T) {
 	ada.get(ada.post(request, approve).redirect()).want(200, "Customer erased", "root", "ada")
 	ada.get(request).want(200, "Approved by ada")
 	require.True(t, f.erased())
+}
+
+func TestErase_WaitsForDebtsAndRedactsTheirNotes(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	root, bob := f.newUser("root", auth.Admin), f.newUser("bob", auth.Operator)
+	settle := func(list string) {
+		bob.post(root.post(root.openForm(list, settleLink, "amount", "0")).redirect(), approve).want(303)
+	}
+
+	// One of the customer's payments is settled while it has no order.
+	restore := f.Backup()
+	lost := f.Paid()
+	intent := f.IntentID(lost)
+	restore()
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	settle("/admin/payments/orphans")
+	require.Equal(t, 1, root.get("/admin/payments/settlements").want(200, "No order").count(undoLink))
+	_, resent := f.PlaceWith(lost.PublicID,
+		payments.Method{PaymentMethod: paymentstest.Visa, ShopURL: "http://shop.example"})
+	f.Run(resent)
+
+	f.owed(1500)
+	path, form := f.erasable(), newForm("password", password)
+	root.post(path, form).want(409, "is owed a refund of $15.00")
+	settle("/admin/payments/owed")
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+	bob.post(root.post(path, form).redirect(), with(approve, "password", password)).want(303)
+
+	require.Equal(t, 2, f.Count(`SELECT count(*) FROM approval_requests WHERE reason = 'wired to [erased]'`))
+	for _, page := range []string{"/admin/audit", "/admin/payments/settlements"} {
+		require.NotContains(t, root.get(page).want(200, "wired to [erased]").raw, "to Ada", page)
+	}
 }
 
 func TestResendReceipt_FormKeepsNoCopyOfTheAddress(t *testing.T) {
