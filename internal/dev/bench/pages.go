@@ -37,6 +37,9 @@ var queries = map[string]string{
 	"leases":   "",
 	"replays":  "after={time}",
 
+	"payments/owed":        "order={order}",
+	"payments/settlements": "order={order} after={middle}",
+
 	"operations/{charge-key}":  "",
 	"operations/{receipt-key}": "",
 	"operations/{event-key}":   "",
