@@ -1,5 +1,7 @@
 package stripesim
 
+import "time"
+
 // apiRefund is the API representation of a refund. Unlike most objects, it has no livemode field.
 type apiRefund struct {
 	ID                     string             `json:"id"`
@@ -105,6 +107,9 @@ func (c *call) createRefund() (any, *apiError) {
 	f := c.newRefund(&ch, amount, reason)
 	f.Metadata = metadata
 	f.schedule(behavior, c.now)
+	if behavior == refundFails {
+		c.srv.tickAfter(refundDelay * time.Second)
+	}
 	f.Sim.FeeRefunded = refundFee
 	if reverseTransfer {
 		f.TransferReversal = new(newID("trr_1", 23))

@@ -90,6 +90,7 @@ type Server struct {
 	running context.Context // canceled by Close
 	stop    context.CancelFunc
 	ticking sync.WaitGroup
+	due     chan struct{} // wakes tick
 	once    sync.Once
 }
 
@@ -101,6 +102,7 @@ func New(cfg Config) (*Server, error) {
 		cfg:      cfg,
 		logger:   cfg.Logger,
 		accounts: map[string]*account{},
+		due:      make(chan struct{}),
 		client: &http.Client{
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
@@ -269,7 +271,7 @@ func (s *Server) setClock(offset time.Duration) error {
 	return s.runScheduled()
 }
 
-// tick runs scheduled changes at startup and then once a minute.
+// tick runs scheduled changes at startup, once a minute, and when tickAfter asks for it.
 func (s *Server) tick() {
 	ticker := time.NewTicker(time.Minute)
 	defer ticker.Stop()
@@ -279,10 +281,22 @@ func (s *Server) tick() {
 		}
 		select {
 		case <-ticker.C:
+		case <-s.due:
 		case <-s.running.Done():
 			return
 		}
 	}
+}
+
+// tickAfter runs scheduled changes after d, without waiting for the next minute.
+func (s *Server) tickAfter(d time.Duration) {
+	due, closed := s.due, s.running.Done()
+	time.AfterFunc(d, func() {
+		select {
+		case due <- struct{}{}:
+		case <-closed:
+		}
+	})
 }
 
 // runScheduled completes late requests, expires authorizations and finalizes refunds that are due.
