@@ -117,5 +117,6 @@ func TestCards() []TestCard {
 		{"pm_card_visa", "Visa, succeeds"},
 		{"pm_card_visa_chargeDeclined", "Visa, declined"},
 		{"pm_card_visa_chargeDeclinedInsufficientFunds", "Visa, insufficient funds"},
+		{"pm_card_refundFail", "Visa, refund fails"},
 	}
 }

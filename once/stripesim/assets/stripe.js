@@ -10,6 +10,7 @@
     ['Declined', '4000000000000002'],
     ['Insufficient funds', '4000000000009995'],
     ['3D Secure', '4000000000003220'],
+    ['Refund fails', '4000000000005126'],
   ];
 
   const el = (tag, attrs = {}, ...children) => {
