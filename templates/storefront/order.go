@@ -27,6 +27,10 @@ const (
 	StepExpired        OrderStep = "expired"
 	StepAuthorized     OrderStep = "authorized"
 	StepCanceled       OrderStep = "canceled" // the authorization was voided or expired
+
+	// These steps replace StepFailed, StepDeclined and StepExpired if a payment that names the order is an orphan.
+	StepOrphaned OrderStep = "orphaned" // the shop has the money
+	StepSettled  OrderStep = "settled"  // an operator has stated that nothing more is owed
 )
 
 // OrderView is the data of OrderPage and OrderStatus.
@@ -149,7 +153,14 @@ var stepTexts = map[OrderStep]struct {
 	StepCanceled:   {ui.NoticeInfo, "Order canceled", "Any hold on your card may take a few days to disappear."},
 	StepExpired: {ui.NoticeInfo, "Order expired",
 		"We did not record a payment in time. If you have already paid, contact us and do not pay again."},
+	StepOrphaned: {ui.NoticeWarn, "We have your payment",
+		"Do not pay again. Contact us, and we will complete your order or return your payment."},
+	StepSettled: {ui.NoticeInfo, "Payment settled", "Do not pay again. " + settledText},
 }
+
+// settledText must be true whether the shop kept the payment or repaid it.
+const settledText = "Our staff handled this order separately, and nothing more is due. " +
+	"If you receive neither your order nor your money, contact us."
 
 func (v OrderView) heading() string {
 	if v.FullyRefunded {
@@ -202,6 +213,10 @@ func (v OrderView) milestones() []milestone {
 		payment.state = "paused"
 	case StepDeclined, StepFailed, StepExpired, StepCanceled:
 		payment = milestone{ui.Label(string(v.Step)), "failed"}
+	case StepOrphaned:
+		return []milestone{placed, {"Charged", "done"}, {"Under review", "paused"}}
+	case StepSettled:
+		return []milestone{placed, {"Charged", "done"}, {"Settled", "done"}}
 	case StepAuthorized:
 		payment, paid = milestone{"Authorized", "done"}, milestone{"Paid on shipment", "paused"}
 	}
@@ -226,11 +241,15 @@ type LostOrderView struct {
 	PublicID string
 	Amount   money.Money
 	Returned bool
+	Settled  bool
 }
 
 func (v LostOrderView) heading() string {
 	if v.Returned {
 		return "Your payment of " + v.Amount.Format() + " was returned"
+	}
+	if v.Settled {
+		return "Your payment of " + v.Amount.Format() + " is settled"
 	}
 	return "We have your payment of " + v.Amount.Format()
 }

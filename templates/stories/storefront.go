@@ -25,6 +25,7 @@ var (
 		storefront.StepDeclined, storefront.StepFailed, storefront.StepPaid, storefront.StepReceiptSent,
 		storefront.StepReceiptDelayed, storefront.StepReceiptFailed,
 		storefront.StepNeedsReview, storefront.StepExpired, storefront.StepAuthorized, storefront.StepCanceled,
+		storefront.StepOrphaned, storefront.StepSettled,
 	}
 )
 
@@ -140,12 +141,13 @@ func orderStories(card storefront.CardView) (stories []Story) {
 	closed := sampleOrder(storefront.StepDeclined, card)
 	closed.Name, closed.Email, closed.FailureReason, closed.RetryURL = hostileText, hostileText, hostileText, ""
 	lost := storefront.LostOrderView{PublicID: "ord_k5xw2mzq7hbd4tnc6ryj3fvpla", Amount: sampleTotal}
-	returned := lost
-	returned.Returned = true
+	returned, settled := lost, lost
+	returned.Returned, settled.Settled = true, true
 
 	return append(stories,
 		Story{"lost", "Order", storefront.LostOrderPage(lost)},
 		Story{"lost and returned", "Order", storefront.LostOrderPage(returned)},
+		Story{"lost and settled", "Order", storefront.LostOrderPage(settled)},
 		Story{"adjusted", "Order", storefront.OrderPage(adjusted)},
 		Story{"refunded", "Order", storefront.OrderPage(refunded)},
 		Story{"no retry", "Order", storefront.OrderPage(closed)},

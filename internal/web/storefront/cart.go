@@ -103,9 +103,14 @@ func (s *storefront) renderCart(c *gin.Context, status int, notice ui.Notice, pr
 		if err != nil {
 			return err
 		}
+		step, err := s.orphanStep(c.Request.Context(), last)
+		if err != nil {
+			return err
+		}
 		if last.ID != 0 {
 			view.Last = views.LastOrder{
-				Number: last.SubjectID(), URL: orderURL(last.PublicID), Status: stateDescriptions[last.State],
+				Number: last.SubjectID(), URL: orderURL(last.PublicID),
+				Status: cmp.Or(orphanDescriptions[step], stateDescriptions[last.State]),
 			}
 		}
 	}
@@ -120,6 +125,11 @@ var stateDescriptions = map[orders.State]string{
 	orders.Expired:       "has expired",
 	orders.Canceled:      "was canceled",
 	orders.NeedsReview:   "is under review",
+}
+
+var orphanDescriptions = map[views.OrderStep]string{
+	views.StepOrphaned: "is under review",
+	views.StepSettled:  "is settled",
 }
 
 // lastOrder returns the latest order placed from this browser, or the zero Order.

@@ -55,7 +55,7 @@ func (s *storefront) showLostOrder(c *gin.Context, publicID string) error {
 	}
 	return httpx.Render(c, http.StatusOK, views.LostOrderPage(views.LostOrderView{
 		Shell: s.shell(cart), PublicID: publicID, Amount: lost.Amount,
-		Returned: lost.State == payments.OrphanReturned,
+		Returned: lost.State == payments.OrphanReturned, Settled: lost.State == payments.OrphanSettled,
 	}))
 }
 
@@ -190,6 +190,10 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 		}
 	}
 
+	if step, err := s.orphanStep(ctx, order); err != nil || step != "" {
+		view.Step = step
+		return view, err
+	}
 	switch order.State {
 	case orders.Paid:
 		err = s.addChargesAndRefunds(ctx, &view, order)
@@ -200,6 +204,20 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 		}
 	}
 	return view, err
+}
+
+// orphanStep returns the step of an unpaid order that has an open or settled orphan, and otherwise "". Its buyer has
+// paid. Its failure reason may say that the payment was refunded, although that refund has failed since.
+func (s *storefront) orphanStep(ctx context.Context, order orders.Order) (views.OrderStep, error) {
+	if order.State != orders.PaymentFailed && order.State != orders.Expired {
+		return "", nil
+	}
+	lost, _, err := payments.FindLostOrder(ctx, s.Pool, order.PublicID)
+	return orphanSteps[lost.State], err
+}
+
+var orphanSteps = map[payments.OrphanState]views.OrderStep{
+	payments.OrphanOpen: views.StepOrphaned, payments.OrphanSettled: views.StepSettled,
 }
 
 // setStep sets the progress shown to the shopper. It offers the card form only after a definite failure.
