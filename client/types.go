@@ -124,7 +124,7 @@ type Charge struct {
 	State          string  `json:"state"`
 	Amount         int64   `json:"amount"`
 	AmountCaptured int64   `json:"amount_captured"`
-	AmountRefunded int64   `json:"amount_refunded"`
+	AmountRefunded int64   `json:"amount_refunded"` // includes pending refunds and repayments outside Stripe
 	Currency       string  `json:"currency"`
 	FailureMessage string  `json:"failure_message"`
 	Action         *Action `json:"action"`

@@ -49,7 +49,8 @@ type OrderView struct {
 	Total             money.Money
 	Captured          money.Money // shown if less than Total
 	AdditionalCharges []AdditionalCharge
-	Refunded          money.Money
+	Refunded          money.Money // to the card
+	Repaid            money.Money // outside Stripe
 	RefundPending     money.Money
 	FullyRefunded     bool
 
@@ -173,6 +174,10 @@ func (v OrderView) heading() string {
 }
 
 func (v OrderView) text() string {
+	if v.FullyRefunded && v.Repaid.Amount > 0 {
+		return "Your payment was refunded in full. We could not refund " + v.Repaid.Format() +
+			" to your card, so we repaid it another way."
+	}
 	if v.FullyRefunded {
 		return "Your payment was refunded in full. It may take 5-10 business days to appear on your statement."
 	}

@@ -138,6 +138,8 @@ func orderStories(card storefront.CardView) (stories []Story) {
 	}
 	refunded := sampleOrder(storefront.StepReceiptSent, card)
 	refunded.Refunded, refunded.FullyRefunded = sampleTotal, true
+	repaid := refunded
+	repaid.Refunded, repaid.Repaid = usd(sampleTotal.Amount-2000), usd(2000)
 	closed := sampleOrder(storefront.StepDeclined, card)
 	closed.Name, closed.Email, closed.FailureReason, closed.RetryURL = hostileText, hostileText, hostileText, ""
 	lost := storefront.LostOrderView{PublicID: "ord_k5xw2mzq7hbd4tnc6ryj3fvpla", Amount: sampleTotal}
@@ -150,6 +152,7 @@ func orderStories(card storefront.CardView) (stories []Story) {
 		Story{"lost and settled", "Order", storefront.LostOrderPage(settled)},
 		Story{"adjusted", "Order", storefront.OrderPage(adjusted)},
 		Story{"refunded", "Order", storefront.OrderPage(refunded)},
+		Story{"repaid", "Order", storefront.OrderPage(repaid)},
 		Story{"no retry", "Order", storefront.OrderPage(closed)},
 	)
 }

@@ -298,9 +298,11 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 		return err
 	}
 
-	v.Refunded.Currency, v.RefundPending.Currency = order.Total.Currency, order.Total.Currency
+	currency := order.Total.Currency
+	v.Refunded.Currency, v.Repaid.Currency, v.RefundPending.Currency = currency, currency, currency
 	for _, charge := range charges {
-		v.Refunded.Amount += charge.Refunded.Amount - charge.RefundPending.Amount
+		v.Refunded.Amount += charge.Refunded.Amount - charge.Repaid.Amount - charge.RefundPending.Amount
+		v.Repaid.Amount += charge.Repaid.Amount
 		v.RefundPending.Amount += charge.RefundPending.Amount
 		if charge.Purpose == "" {
 			continue // the initial charge
@@ -312,7 +314,7 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 		}
 		v.AdditionalCharges = append(v.AdditionalCharges, row)
 	}
-	if v.Refunded.Amount == 0 {
+	if v.Refunded.Amount+v.Repaid.Amount == 0 {
 		return nil
 	}
 	fully, err := payments.RefundedOrders(ctx, s.Pool, []int64{order.ID})
