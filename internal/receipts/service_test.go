@@ -73,15 +73,22 @@ func TestSend_CancelsObsoleteReminder(t *testing.T) {
 	f.exec(`UPDATE products SET active = false`)
 	require.Equal(t, once.Canceled, remind("2026-03-03"))
 
+	now = now.AddDate(0, 0, 1)
+	f.exec(`
+		UPDATE products SET active = true;
+		INSERT INTO unclaimed_intents (provider_ref, order_public_id, amount, currency, note, created_at)
+		SELECT 'pi_1', public_id, total, currency, '', now() FROM orders`)
+	require.Equal(t, once.Canceled, remind("2026-03-04"), "the shop has the customer's money")
+
 	// https://github.com/mollie/magento2/issues/625, in another browser
 	now = now.AddDate(0, 0, 1)
-	f.exec(`UPDATE products SET active = true; UPDATE orders SET cart = 'phone'`)
+	f.exec(`DELETE FROM unclaimed_intents; UPDATE orders SET cart = 'phone'`)
 	f.place("Ada@example.com")
-	require.Equal(t, once.Canceled, remind("2026-03-04"))
+	require.Equal(t, once.Canceled, remind("2026-03-05"))
 
 	now = now.AddDate(0, 0, 1)
 	f.exec(`UPDATE orders SET state = 'paid', paid_at = now(), attempted_at = '2000-01-01'`)
-	require.Equal(t, once.Canceled, remind("2026-03-05"))
+	require.Equal(t, once.Canceled, remind("2026-03-06"))
 	require.Len(t, f.emails(), 1)
 }
 
