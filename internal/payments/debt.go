@@ -3,7 +3,6 @@ package payments
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -57,13 +56,14 @@ func Debts(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Debt, erro
 		LIMIT @limit`, f.args())
 }
 
-// recordRefundTimes stores when Stripe created and failed a payment's refunds, if any has failed.
+// recordRefundTimes stores when Stripe created and failed a payment's refunds. It does so even if none of them
+// has failed, because Stripe does not list a refund that it has refused.
 //
 // A refund reissues a failed one only if it was made after the failure. Our own times cannot show that after a restore,
 // when all of the refunds are imported at once. A refund that we requested before Stripe had it keeps our time, because
 // it cannot have been meant to reissue a failure that we did not know of. The minute allows for clock skew.
 func (s *Service) recordRefundTimes(ctx context.Context, payment Payment, listed []*sdk.Refund) error {
-	if !slices.ContainsFunc(listed, stripe.Unsuccessful) {
+	if len(listed) == 0 {
 		return nil
 	}
 	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {

@@ -84,6 +84,18 @@ func TestDebt_CountsEachPromiseOnceAcrossARestore(t *testing.T) {
 	}
 }
 
+func TestDebt_IsNotPaidByAnEarlierRefundThatIsImportedLater(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, charge := f.Place(pt.Visa)
+	intent := f.Succeed(charge).ProviderRef
+	f.RefundInStripe(intent, 3000)
+	require.Equal(t, once.Failed, f.Run(f.RequestRefund(order, "rfd_1", 1000)).Outcome, "only 600 is left")
+
+	f.Notify("refund.created", intent)
+	require.EqualValues(t, 600, owedOn(f, intent))
+}
+
 func TestDebt_EndsWithAChargeback(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
