@@ -67,7 +67,7 @@ CREATE TRIGGER unclaimed_intents_stay_settled BEFORE UPDATE ON unclaimed_intents
     EXECUTE FUNCTION keep_orphan_settled();
 
 -- Stripe's times, which say in what order things happened if we learn of them late, as after a restore. They are stored
--- once one of the payment's refunds has failed at Stripe.
+-- whenever the payment's refunds are synced.
 ALTER TABLE refunds
     ADD COLUMN provider_created_at timestamptz, -- only if the refund existed at Stripe before this row
     ADD COLUMN provider_failed_at  timestamptz;
@@ -116,14 +116,20 @@ BEGIN
         SELECT 0, s.owed, repaid, settled_at, NULL, NULL, NULL
         FROM settlements s
         WHERE provider_ref = p.provider_ref AND undone_at IS NULL
+    ), spans AS MATERIALIZED (
+        -- A failed refund leaves the total for good when the first credit replaces it.
+        SELECT id, amount, began_at, (
+            SELECT coalesce(min(later.began_at), 'infinity')
+            FROM credits later
+            WHERE c.failed_at IS NOT NULL AND (later.began_at, later.id) > (c.began_at, c.id)
+                AND coalesce(c.provider_failed_at <= later.provider_created_at, c.failed_at <= later.began_at)
+        ) AS replaced_at
+        FROM credits c
     ), totals AS (
         SELECT c.amount + (
             SELECT coalesce(sum(earlier.amount), 0)
-            FROM credits earlier
-            WHERE (earlier.began_at, earlier.id) < (c.began_at, c.id) AND (
-                earlier.failed_at IS NULL
-                OR coalesce(earlier.provider_failed_at > c.provider_created_at, earlier.failed_at > c.began_at)
-            )
+            FROM spans earlier
+            WHERE (earlier.began_at, earlier.id) < (c.began_at, c.id) AND earlier.replaced_at > c.began_at
         ) AS total
         FROM credits c
     )

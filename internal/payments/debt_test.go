@@ -96,6 +96,21 @@ func TestDebt_IsNotPaidByAnEarlierRefundThatIsImportedLater(t *testing.T) {
 	require.EqualValues(t, 600, owedOn(f, intent))
 }
 
+func TestDebt_CountsAReissueOnceIfANewRefundPrecedesItsImport(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, charge := f.Place(closedCard)
+	intent := f.Succeed(charge).ProviderRef
+	for range 2 {
+		f.RefundInStripe(intent, 1000)
+		f.Advance(time.Hour)
+	}
+	f.Succeed(f.RequestRefund(order, "rfd_1", 300))
+
+	f.Notify("refund.updated", intent)
+	require.EqualValues(t, 1000, owedOn(f, intent))
+}
+
 func TestDebt_EndsWithAChargeback(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
