@@ -67,9 +67,12 @@ const selectOrphans = `
 	FROM unclaimed_intents u
 	WHERE `
 
-// OrphanPayments returns the open orphans, newest first by SeenAt. It ignores f.OrderID.
+// OrphanPayments returns the open orphans, newest first by SeenAt. An order has those that name it, such as a
+// duplicate payment.
 func OrphanPayments(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]OrphanPayment, error) {
 	return collectRows(ctx, db, "listing orphans", pgx.RowToStructByPos[OrphanPayment], selectOrphans+isOpenOrphan+`
+			AND (@order::bigint = 0
+				OR order_public_id = (SELECT order_public_id FROM charges WHERE order_id = @order LIMIT 1))
 			AND (seen_at, provider_ref) < (@at, @ref)
 		ORDER BY seen_at DESC, provider_ref DESC
 		LIMIT @limit`, f.args())

@@ -177,7 +177,7 @@ func (a *Admin) orderSections(
 ) ([]views.Section, error) {
 	var r listResult
 	q := newQuery(url.Values{"order": {o.SubjectID()}}, pageSize)
-	if err := r.embed(ctx, q, a.owedList(), a.disputesList(), a.reviewsList(), a.settlementsList()); err != nil {
+	if err := r.embed(ctx, q, a.exceptionLists()...); err != nil {
 		return nil, err
 	}
 	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })

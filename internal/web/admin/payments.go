@@ -24,11 +24,7 @@ func (a *Admin) paymentsList() listing {
 		path: "payments", title: "Payments", read: a.readPayments,
 		lead: "Authorized and captured payments, owed refunds, disputes and mismatches with Stripe.",
 		extend: func(ctx context.Context, q query, r *listResult) error {
-			lists := []listing{a.owedList(), a.reviewsList(), a.disputesList()}
-			if q.Get("order") == "" {
-				lists = append(lists, a.orphansList())
-			}
-			return r.embed(ctx, q, append(lists, a.settlementsList())...)
+			return r.embed(ctx, q, a.exceptionLists()...)
 		},
 	}
 }
@@ -118,6 +114,11 @@ func captureFields(c payments.Capture) []field {
 		col("failure_message", "Error", errorCell(c.FailureMessage)),
 		num("created_at", "Created", ageCell(c.CreatedAt)),
 	}
+}
+
+// exceptionLists returns the lists of payment exceptions, and that of their settlements.
+func (a *Admin) exceptionLists() []listing {
+	return []listing{a.owedList(), a.reviewsList(), a.disputesList(), a.orphansList(), a.settlementsList()}
 }
 
 // exceptionFilter parses the filters of the lists of payment exceptions.
@@ -247,7 +248,7 @@ func (a *Admin) orphansList() listing {
 }
 
 func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
-	f, _ := exceptionFilter(q)
+	f, fields := exceptionFilter(q)
 	list, err := payments.OrphanPayments(ctx, a.Pool, f)
 	list, next := paginate(list, q.limit, func(o payments.OrphanPayment) string {
 		return formatTimeCursor(o.SeenAt, o.Intent)
@@ -279,5 +280,5 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 			col("settle_url", "Outside Stripe", settle),
 		}
 	})
-	return listResult{next: next, sections: oneSection("orphans", table, "No orphan payments.")}, err
+	return listResult{fields: fields, next: next, sections: oneSection("orphans", table, "No orphan payments.")}, err
 }
