@@ -213,8 +213,8 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 	return err
 }
 
-// addDebts makes an owed refund hold up the erasure, which would lose whom to repay. It also adds the order's settled
-// PaymentIntents. Call it after addWork, because a refund that is in flight can become a debt.
+// addDebts makes an owed refund or an open orphan hold up the erasure, which would lose whom to repay. It also adds the
+// order's settled PaymentIntents. Call it after addWork, because a refund that is in flight can become a debt.
 func (c *customer) addDebts(ctx context.Context, tx pgx.Tx, o orders.Order) error {
 	debts, err := payments.Debts(ctx, tx, payments.ExceptionFilter{OrderID: o.ID, Limit: maxPerOrder})
 	if err != nil {
@@ -222,6 +222,13 @@ func (c *customer) addDebts(ctx context.Context, tx pgx.Tx, o orders.Order) erro
 	}
 	for _, d := range debts {
 		c.inFlight = append(c.inFlight, fmt.Sprintf("order %d is owed a refund of %s", o.ID, d.Amount))
+	}
+	orphans, err := payments.OrphanPayments(ctx, tx, payments.ExceptionFilter{OrderID: o.ID, Limit: maxPerOrder})
+	if err != nil {
+		return err
+	}
+	for _, orphan := range orphans {
+		c.inFlight = append(c.inFlight, fmt.Sprintf("order %d has the orphan payment %s", o.ID, orphan.Intent))
 	}
 	settlements, err := payments.Settlements(ctx, tx, payments.ListFilter{OrderID: o.ID, Limit: maxPerOrder})
 	for _, s := range settlements {

@@ -32,6 +32,15 @@ func (f *fixture) loseRefund(order orders.Order, amount int64) {
 	f.Notify("refund.updated", f.IntentID(order))
 }
 
+// addDuplicateRefund opens the review of a refund of $5.00 that the shop did not expect.
+func (f *fixture) addDuplicateRefund(order orders.Order) {
+	f.Exec(`
+		INSERT INTO payment_reviews (provider_ref, order_id, op_key, expected, expected_currency,
+			received, received_currency, note)
+		VALUES ('re_1', $1, $2, 0, 'usd', 500, 'usd', 'duplicate')`,
+		order.ID, f.Succeed(f.RequestRefund(order, "rfd_1", 500)).Key)
+}
+
 // openForm follows a link on a page, and returns the form that it leads to, with a reason and the given pairs.
 func (b *browser) openForm(page, link string, pairs ...string) (path string, form url.Values) {
 	b.T.Helper()
@@ -113,6 +122,24 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 	require.Empty(t, f.Debts())
 	bob.post(request, approve).want(303)
 	require.Len(t, f.Debts(), 1)
+}
+
+func TestOrderPage_SettlesDuplicates(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithoutApproval(t)
+	root, order := f.newUser("root", auth.Admin), f.Paid()
+	page := "/admin/orders/" + order.SubjectID()
+	f.addOrphan() // of no order
+	duplicate := f.PayInStripe("metadata[order_id]=" + order.PublicID + "&metadata[payment_id]=" + order.PublicID)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), duplicate))
+	f.addDuplicateRefund(order)
+	root.get(page+"/actions/erase_customer").want(200, "has the orphan payment "+duplicate)
+
+	root.post(root.openForm(page, "#orphans "+settleLink, "amount", "7.77")).want(303)
+	path, form := root.openForm(page, "#reviews "+settleLink)
+	require.Zero(t, root.get(path).want(200, "$5.00 for re_1").count("#amount"))
+	root.post(path, form).want(303)
+	require.Equal(t, []int{0, 2}, []int{root.get(page).count(settleLink), root.get(page).count(undoLink)})
 }
 
 func TestOrphans_ShowDisputesAndWhatIsHeld(t *testing.T) {
