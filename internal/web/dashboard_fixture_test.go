@@ -275,6 +275,11 @@ func (d *dashboard) withEveryTable() *dashboard {
 			SELECT 'du_1', order_id, id, 100, 'usd', @text, 'lost', now() FROM payments;
 		INSERT INTO unclaimed_intents (provider_ref, order_public_id, amount, currency, note, created_at)
 			VALUES ('pi_orphan', @text, 100, 'usd', @text, now());
+		INSERT INTO refunds (public_id, order_id, payment_id, amount, currency, state, reason, requested_by,
+				failure_message, finalized_at)
+			SELECT 'rfd_owed', order_id, id, 500, 'usd', 'failed', @text, @text, @text, clock_timestamp() FROM payments;
+		INSERT INTO settlements (provider_ref, order_public_id, amount, owed, repaid, currency, note, settled_by)
+			SELECT 'pi_settled', public_id, 100, 100, 0, 'usd', @text, @text FROM orders;
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
 				requested_by, requested_name)
 			VALUES ('act' || @id, 'refund', @key, 'order', @text, 100, 'usd', @text, @text, @text);

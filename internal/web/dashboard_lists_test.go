@@ -48,7 +48,10 @@ func TestDashboardLists_ExportEveryTable(t *testing.T) {
 		}
 	}
 	require.Subset(t, exported, dashboardLists)
-	require.Subset(t, exported, []string{"leases/holders", "replays/sources", "payments/orphans", "outgoing/endpoints"})
+	require.Subset(t, exported, []string{
+		"leases/holders", "replays/sources", "payments/orphans", "payments/owed", "payments/settlements",
+		"outgoing/endpoints",
+	})
 
 	// An embedded list inherits the filters that it supports.
 	doc := d.open("/admin/payments?state=captured&order=1001")

@@ -18,7 +18,7 @@ import (
 // largeTables grow with the number of orders.
 var largeTables = []string{
 	"operations", "operation_events", "orders", "order_lines", "payments", "receipts", "refunds", "outbox_messages",
-	"audit_entries", "river_job", "charges",
+	"audit_entries", "river_job", "charges", "settlements",
 }
 
 // Default lists, searches, detail pages and the live feed must use indexes. Other filters and sort orders may scan.
@@ -31,13 +31,15 @@ func TestDashboard_QueriesUseIndexes(t *testing.T) {
 	traced, recorder := dbtest.Record(t, pool)
 	d := &dashboard{visitor: newSiteOn(t, traced).operator()}
 
-	// The generated data has so few refunds that a scan would be the best plan.
+	// The generated data has so few refunds and settlements that a scan would be the best plan.
 	d.exec(`
 		INSERT INTO refunds (public_id, order_id, payment_id, provider_ref, amount, currency, state, reason,
 			requested_by, created_at, finalized_at)
-		SELECT id, order_id, id, id, 100, currency, 'succeeded', '', '', created_at, created_at FROM payments`)
+		SELECT id, order_id, id, id, 100, currency, 'succeeded', '', '', created_at, created_at FROM payments;
+		INSERT INTO settlements (provider_ref, order_public_id, amount, owed, repaid, currency, note, settled_by)
+		SELECT public_id, order_public_id, 100, 100, 0, currency, 'shipped', '' FROM charges`)
 	d.aggregate()
-	d.exec(`VACUUM ANALYZE refunds, stats_minutes, stats_hours`)
+	d.exec(`VACUUM ANALYZE refunds, settlements, stats_minutes, stats_hours`)
 	recorder.Statements()
 
 	explained := 0

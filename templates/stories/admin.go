@@ -205,6 +205,7 @@ func actionStories() []Story {
 		{"refund", "Action", action(refundForm)},
 		{"invalid", "Action", action(threshold, fieldError("reason", "Enter a reason."))},
 		{"abandon", "Action", action(abandon)},
+		{"settle", "Action", action(admin.ActionForm{Label: "Mark as settled", Settles: true, MaxAmount: usd(900)})},
 		{"unavailable", "Action", action(unavailableForm)},
 		{"audit entry", "Action", admin.AuditEntryPage(entry)},
 		{"jobs", "Action", admin.JobsPage(jobs)},
