@@ -149,7 +149,7 @@ func (a *Admin) order(c *gin.Context) error {
 		}
 		return writeJSON(c, append(body, member{"more", nextPages}, member{"timeline", t.sorted()}))
 	}
-	return a.renderDetail(c, views.DetailView{
+	v := views.DetailView{
 		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
 		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, returns),
 		Sections: sections, Timeline: t.sorted(), Waterfall: t.waterfall(),
@@ -160,7 +160,11 @@ func (a *Admin) order(c *gin.Context) error {
 			{Label: "Storefront", Text: "View order", URL: "/orders/" + o.PublicID},
 			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Time: o.PlacedAt},
 		},
-	})
+	}
+	if slices.ContainsFunc(sections, func(s views.Section) bool { return s.Name == "owed" }) {
+		v.Stats = append(v.Stats, views.Stat{Label: "Refund", Text: "Still owed", URL: "#owed", Tone: ui.NoticeDanger})
+	}
+	return a.renderDetail(c, v)
 }
 
 func customerStat(o orders.Order) views.Stat {
