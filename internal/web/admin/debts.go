@@ -47,7 +47,7 @@ func (a *Admin) readOwed(ctx context.Context, q query) (listResult, error) {
 			data("currency", d.Amount.Currency),
 			col("cause", "Cause", textCell(d.Cause)),
 			data("payment", d.Payment),
-			col("provider_ref", "Stripe ID", a.stripeCell(d.PaymentIntent)),
+			data("provider_ref", d.PaymentIntent),
 			num("since", "Age", ageCell(d.Since)),
 			col("refund_url", "In Stripe", actionCell(operationURL(d.OpKey), actions.Refund)),
 			col("settle_url", "Outside Stripe", actionCell(intentURL(d.PaymentIntent), actions.MarkSettled)),

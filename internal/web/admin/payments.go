@@ -178,7 +178,7 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 		}
 		order := optionalOrderCell(d.OrderID)
 		if d.OrderID == 0 {
-			order.Note = d.PaymentIntent
+			order.Note = ui.ShortKey(d.PaymentIntent)
 		}
 		return []field{
 			col("id", "Dispute", a.stripeCell(d.ID)),
@@ -264,7 +264,7 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 			state = badgeCell("disputed")
 		}
 		if o.Held != o.Amount {
-			amount.Note = o.Held.Format() + " still held"
+			amount.Note = o.Held.Format() + " held"
 		}
 		return []field{
 			col("provider_ref", "Stripe ID", a.stripeCell(o.Intent)),
@@ -275,7 +275,7 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 			col("order_id", "Order ID", shortIDCell(o.OrderPublicID, "")),
 			col("note", "Details", textCell(o.Note)),
 			num("created_at", "Created", ageCell(o.CreatedAt)),
-			num("seen_at", "Detected", ageCell(o.SeenAt)),
+			data("seen_at", o.SeenAt),
 			col("return_url", "In Stripe", cell{Value: form, Text: "Return payment", URL: form}),
 			col("settle_url", "Outside Stripe", settle),
 		}

@@ -55,7 +55,7 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	list := bob.get("/admin").href(`#tasks li:contains("1 refund is owed") a`)
 	refund := bob.get(list).want(200, "ada@example.com", "$9.00", f.Debts()[0].Cause).href("a[href$='/refund']")
 	require.Equal(t, "9.00", bob.get(refund).value("#amount"))
-	bob.get(page).want(200, "Owed refunds", "Refund owed")
+	bob.get(page).want(200, "Still owed", "Owed refunds", "Refund owed")
 
 	path, form := bob.openForm(list, settleLink, "amount", "8.00")
 	f.newUser("vic", auth.Viewer).get(path).want(200, "operator role")
@@ -157,6 +157,6 @@ func TestOrphans_ShowDisputesAndWhatIsHeld(t *testing.T) {
 	f.RunSyncs()
 
 	vic := f.newUser("vic", auth.Viewer)
-	vic.get("/admin/payments/orphans").want(200, "disputed", "$30.00 still held")
-	vic.get("/admin/payments/disputes").want(200, "No order", disputed)
+	vic.get("/admin/payments/orphans").want(200, "disputed", "$30.00 held")
+	vic.get("/admin/payments/disputes").want(200, "No order", disputed[:10])
 }
