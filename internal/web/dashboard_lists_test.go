@@ -201,7 +201,7 @@ func TestDashboardLists_PaginateAcrossTies(t *testing.T) {
 		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at)
 			SELECT n, order_id, id, 1, 'usd', '', 'needs_response', now() FROM sample;
 		INSERT INTO unclaimed_intents (provider_ref, amount, currency, note, created_at, seen_at)
-			SELECT n, 1, 'usd', '', now(), now() FROM sample;
+			SELECT 'pi_' || n, 1, 'usd', '', now(), now() FROM sample;
 		INSERT INTO refunds (public_id, order_id, payment_id, amount, currency, state, reason, requested_by)
 			SELECT n, order_id, id, 1, 'usd', 'requested', '', '' FROM sample;
 		INSERT INTO receipts (order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response)

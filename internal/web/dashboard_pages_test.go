@@ -30,7 +30,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	require.Contains(t, doc.Find("main .notice").Text(), "Nothing needs attention")
 	require.Equal(t, len(verify.Invariants()), doc.Find(".invariant-unknown").Length())
 
-	// One dispute can still be answered. Of the reversed refunds, one was reissued and one is over a week old.
+	// Two disputes are unanswered. Of the reversed refunds, one was reissued and one is over a week old.
 	d.withSampleData().exec(`
 		INSERT INTO unclaimed_intents (provider_ref, amount, currency, note, created_at, seen_at, finalized_at)
 			SELECT id, 777, 'usd', '', now() - interval '8 days', now() - interval '8 days', finalized_at
@@ -58,7 +58,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	require.Contains(t, doc.Find(".invariant-list").Text(), "No duplicate charges")
 	require.NotContains(t, doc.Text(), verify.NoDuplicateCharges)
 	require.Equal(t, map[string]any{
-		"disputes": 1.0, "reviews": 0.0, "orphans": 1.0, "reversed_refunds": 1.0, "expiring_authorizations": 0.0,
+		"disputes": 2.0, "reviews": 0.0, "orphans": 1.0, "reversed_refunds": 1.0, "expiring_authorizations": 0.0,
 	}, d.json("/admin/api/overview")["exceptions"])
 }
 
