@@ -55,7 +55,13 @@ type Fixture struct {
 // New returns a Fixture with a catalog in US dollars.
 func New(t *testing.T) *Fixture {
 	t.Helper()
-	f := &Fixture{T: t, Pool: dbtest.New(t), StripeURL: simtest.Stripe(t)}
+	return NewWithPool(t, dbtest.New(t))
+}
+
+// NewWithPool is like New, for a database that several tests use in turn.
+func NewWithPool(t *testing.T, pool *pgxpool.Pool) *Fixture {
+	t.Helper()
+	f := &Fixture{T: t, Pool: pool, StripeURL: simtest.Stripe(t)}
 	f.Log = slog.New(slog.NewTextHandler(&f.Logs, nil))
 	f.Ops = once.NewClient(f.Pool, &once.Config{
 		Owner: "worker/1", LeaseTTL: time.Minute, Logger: f.Log,
