@@ -25,6 +25,14 @@ groups:
           summary: Operations are stuck or past their deadline.
           runbook_url: docs/runbook/README.md#needs-attention
 
+      - alert: ShopPaymentExceptions
+        expr: max by (type) (max_over_time(shop_payment_exceptions[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A payment needs an operator. See the overview at /admin.
+          runbook_url: docs/runbook/exceptions.md#payment-exceptions
+
       - alert: ShopDashboardAlert
         expr: max by (code) (shop_alert_active) > 0
         for: 5m

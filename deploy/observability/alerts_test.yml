@@ -44,6 +44,24 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'shop_payment_exceptions{type="owed_refund",instance="web"}', values: 0x30 1x30}
+      - {series: 'shop_payment_exceptions{type="owed_refund",instance="worker"}', values: 0x30 1x30}
+      - {series: 'shop_payment_exceptions{type="dispute"}', values: 0x30 2x16 stale 2x12} # one scrape fails
+      - {series: 'shop_payment_exceptions{type="orphan"}', values: 0x48 1x1 0x10} # resolved at once
+    alert_rule_test:
+      - {alertname: ShopPaymentExceptions, eval_time: 30m}
+      - alertname: ShopPaymentExceptions
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, type: owed_refund}
+            exp_annotations: &exception
+              summary: A payment needs an operator. See the overview at /admin.
+              runbook_url: docs/runbook/exceptions.md#payment-exceptions
+          - exp_labels: {severity: warning, type: dispute}
+            exp_annotations: *exception
+
+  - interval: 1m
+    input_series:
       - {series: 'shop_alert_active{code="sync_failing"}', values: _x30 1x30}
     alert_rule_test:
       - {alertname: ShopDashboardAlert, eval_time: 30m}

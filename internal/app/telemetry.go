@@ -14,6 +14,7 @@ import (
 
 	"once/onceadmin"
 	"shop/internal/outbox"
+	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/alerts"
 	"shop/internal/platform/opstore"
@@ -128,6 +129,7 @@ func (p *process) stateMetrics() task {
 		diskFull   = g.count("database_disk_full", "1 if the database server is out of disk space.")
 		unfinished = g.count("operations", "Unfinished operations.")
 		oldest     = g.seconds("attention_oldest_age", "Age of the oldest operation that needs attention.")
+		exceptions = g.count("payment_exceptions", "Payment exceptions that need an operator.")
 		messages   = g.count("outbox_messages", "Messages that have not been dispatched.")
 		lag        = g.seconds("outbox_lag", "Age of the oldest pending message that is not parked.")
 		alerting   = g.count("alert_active", "1 for each alert on the dashboard.")
@@ -139,10 +141,11 @@ func (p *process) stateMetrics() task {
 		o.ObserveInt64(diskFull, oneIf(errors.Is(p.connector.monitor.Err(), postgres.ErrDiskFull)))
 		counts, countErr := opstore.NewQueries(p.Pool).CountUnfinishedByKind(ctx)
 		groups, attentionErr := onceadmin.NewQueries(p.Pool).Attention(ctx)
+		open, openErr := payments.OpenExceptions(ctx, p.Pool)
 		backlog, backlogErr := outbox.NewQueries(p.Pool).Backlog(ctx)
 		active, alertsErr := alerts.Active(ctx, p.Pool)
 		status, statusErr := verify.LoadStatus(ctx, p.Pool)
-		err := cmp.Or(countErr, attentionErr, backlogErr, alertsErr, statusErr)
+		err := cmp.Or(countErr, attentionErr, openErr, backlogErr, alertsErr, statusErr)
 		o.ObserveInt64(up, oneIf(err == nil))
 		if err != nil {
 			p.log.WarnContext(ctx, "collecting metrics failed", "error", err)
@@ -157,6 +160,9 @@ func (p *process) stateMetrics() task {
 			longest = max(longest, time.Since(group.Oldest))
 		}
 		o.ObserveFloat64(oldest, longest.Seconds())
+		for typ, n := range open.ByType() {
+			o.ObserveInt64(exceptions, n, telemetry.Labels("type", string(typ)))
+		}
 
 		o.ObserveInt64(messages, backlog.Pending-backlog.Parked, telemetry.Labels("status", outbox.StatusPending))
 		o.ObserveInt64(messages, backlog.Parked, telemetry.Labels("status", outbox.StatusParked))
