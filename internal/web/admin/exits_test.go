@@ -193,18 +193,25 @@ func TestExits_EndTheOperationFromTheDashboard(t *testing.T) {
 	}
 }
 
-// press follows an action's button, and submits its form with every box checked and the first of any choice.
+// press submits an action from the page of an operation or of its order.
 func (b *browser) press(op once.Operation, label string) {
 	b.T.Helper()
 	path := "/admin/operations/" + string(op.Key)
 	if action, ok := strings.CutPrefix(label, "order/"); ok {
 		path, label = "/admin/orders/"+op.SubjectID, action
 	}
-	link := b.get(path).want(200).href(fmt.Sprintf("main a[href*='/actions/']:matches(^%s$)", label))
+	b.submitAction(b.get(path).want(200), label)
+}
+
+// submitAction follows a button on page, and submits its form with the given fields, every box checked and the first
+// of any choice.
+func (b *browser) submitAction(page response, label string, fields ...string) {
+	b.T.Helper()
+	link := page.href(fmt.Sprintf("main a[href*='/actions/']:matches(^%s$)", label))
 	require.NotEmpty(b.T, link, "%s is not offered", label)
 
-	page := b.get(link).want(200)
-	form := page.form(link, "reason", "checked in Stripe")
+	page = b.get(link).want(200)
+	form := with(page.form(link, "reason", "checked in Stripe"), fields...)
 	for _, box := range page.Find("main [type=checkbox], main #outcome").EachIter() {
 		form.Set(box.AttrOr("name", ""), box.AttrOr("value", ""))
 	}
