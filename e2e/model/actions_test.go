@@ -15,7 +15,6 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/jobs"
-	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/reconcile"
 	"shop/internal/platform/apperr"
@@ -23,10 +22,7 @@ import (
 	"shop/internal/web/api"
 )
 
-const (
-	maxOrders = 3
-	orderUnit = 1800 // the price of a mug; tips and refunds are smaller
-)
+const maxOrders = 3
 
 // An action reports whether it applied. One that does not apply changes nothing.
 type action struct {
@@ -43,6 +39,10 @@ var allActions = []action{
 	{"order", 12, order(pt.Visa, "automatic")},
 	{"order declined", 8, order(pt.Declined, "automatic")},
 	{"order with 3DS", 8, order(pt.ThreeDSecure, "automatic")},
+	{"order with closed card", 8, order(closedCard, "automatic")},
+	{"order with slow refunds", 2, order(slowCard, "automatic")},
+	{"order disputed", 3, order(disputedCard, "automatic")},
+	{"authorize disputed", 1, order(disputedCard, "manual")},
 	{"authorize", 6, order(pt.Visa, "manual")},
 	{"authorize declined", 2, order(pt.Declined, "manual")},
 	{"authorize with 3DS", 2, order(pt.ThreeDSecure, "manual")},
@@ -60,12 +60,20 @@ var allActions = []action{
 	{"pass 3DS", 12, func(m *machine) bool { return m.stripe.authenticate("approve") }},
 	{"fail 3DS", 4, func(m *machine) bool { return m.stripe.authenticate("fail") }},
 
+	{"refund part in Stripe", 5, refundInStripe(25)},
+	{"refund all in Stripe", 4, refundInStripe(100)},
+	{"lose dispute", 8, (*machine).loseDispute},
+	{"return", 25, (*machine).returnOrphan},
+	{"settle", 25, (*machine).settleOne},
+	{"undo", 12, (*machine).undoSettlement},
+
 	{"abandon", 20, operate(actions.Abandon, "pending", "waiting", "running", "stuck")},
 	{"retry", 20, operate(actions.Retry, "stuck")},
 	{"retry with consent", 30, consent(actions.Retry)},
 	{"abandon with consent", 30, consent(actions.Abandon)},
 	{"check status", 6, operate(actions.CheckStatus, "stuck")},
 	{"reconcile", 8, (*machine).reconcile},
+	{"catch up", 5, (*machine).catchUp},
 	{"receive events", 4, (*machine).receiveEvents},
 	{"clean up", 3, (*machine).cleanUp},
 	{"back up", 0, (*machine).backUp},
@@ -77,6 +85,7 @@ var allActions = []action{
 	{"wait 21h", 2, wait(21 * time.Hour)},
 	{"wait 23h", 2, wait(23 * time.Hour)},
 	{"wait 25h", 5, wait(25 * time.Hour)},
+	{"wait 8d", 1, wait(8 * 24 * time.Hour)},
 
 	// Faults and crashes stay armed until they are hit.
 	{"400 on create", 4, inject("invalid_request", pt.CreateIntent)},
@@ -84,6 +93,7 @@ var allActions = []action{
 	{"500 after create", 3, inject("error_500_with_effect", pt.CreateIntent)},
 	{"403 on refund", 2, inject("permission_denied", pt.CreateRefund)},
 	{"500 on refund", 2, inject("error_500_without_effect", pt.CreateRefund)},
+	{"low balance", 3, func(m *machine) bool { return m.stripe.setLowBalance(true) }},
 	{"fault", 14, (*machine).injectRandom},
 	{"crash", 8, (*machine).armCrash},
 	{"delay create", 1, func(m *machine) bool { return m.stripe.delay("/payment_intents") }},
@@ -104,6 +114,7 @@ func (m *machine) do(name string) bool {
 		m.history = m.history[:len(m.history)-1]
 		return false
 	}
+	m.observe()
 	m.checkNothingMovedTwice()
 	return true
 }
@@ -222,7 +233,8 @@ func adjust(state, collection string) func(*machine) bool {
 	return func(m *machine) bool {
 		id, ok := m.pickID(`SELECT public_id FROM payments WHERE state = $1 ORDER BY id`, state)
 		body := object{}
-		if collection == "refunds" {
+		if ok && collection == "refunds" {
+			m.advance(reactionTime)
 			body["amount"] = m.uniqueAmount() - 100 // small enough to refund a tip
 		}
 		return ok && m.post("/charges/"+id+"/"+collection, body)
@@ -233,12 +245,11 @@ func adjust(state, collection string) func(*machine) bool {
 func operate(name actions.Name, states ...string) func(*machine) bool {
 	return func(m *machine) bool {
 		m.runRelay()
-		kinds := []string{payments.ChargeKind, payments.CaptureKind, payments.VoidKind, payments.RefundKind}
 		key, ok := m.pickID(`
 			SELECT op_key
 			FROM operations
 			WHERE kind = ANY($1) AND state = ANY($2)
-			ORDER BY created_at, op_key`, kinds, states)
+			ORDER BY created_at, op_key`, moneyKinds, states)
 		return ok && m.perform(actions.Request{Name: name, Key: once.Key(key)})
 	}
 }
@@ -292,6 +303,14 @@ func (m *machine) reconcile() bool {
 	return true
 }
 
+// catchUp lets refunds reach their final status, and the shop learn of it.
+func (m *machine) catchUp() bool {
+	m.advance(time.Minute)
+	m.reconcile()
+	m.work()
+	return true
+}
+
 // receiveEvents stands in for Stripe's webhooks, which the simulator would deliver at unpredictable times.
 func (m *machine) receiveEvents() bool {
 	if err := m.services().Reconciler.FetchEvents(m.ctx, new(reconcile.Report)); err != nil {
@@ -307,11 +326,14 @@ func (m *machine) cleanUp() bool {
 
 func (m *machine) backUp() bool {
 	m.exec(`CALL backup.save()`)
+	m.savedSettlements = slices.Clone(m.settlements)
 	return true
 }
 
+// restore erases the settlements made since the backup. Their exceptions must return, to be settled again.
 func (m *machine) restore() bool {
 	m.exec(`CALL backup.load()`)
+	m.settlements = slices.Clone(m.savedSettlements)
 	m.restored = true
 	return true
 }

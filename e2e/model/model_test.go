@@ -1,5 +1,6 @@
 // Package model tests that no history of requests, operator actions and failures around a database restore moves
-// money twice. It runs the shop in process, one step at a time, with PostgreSQL and the Stripe simulator.
+// money twice or loses track of it. It runs the shop in process, one step at a time, with PostgreSQL and the Stripe
+// simulator.
 //
 // To run any number of random histories:
 //
@@ -19,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"shop/internal/orders"
+	"shop/internal/payments"
 )
 
 // knownHistories are the shortest ways to defeat a payment protocol that lacks a safeguard. Some are too long to
@@ -65,9 +66,42 @@ var knownHistories = map[string]string{
 		"restore, resend all, work",
 }
 
-func TestKnownHistories(t *testing.T) {
+// exceptionHistories lead to each kind of payment exception and through its ways out. They are outlines too.
+var exceptionHistories = map[string]string{
+	"a debt outlives a restore": "order with closed card, work, back up, refund, work, catch up, restore, wait 8d",
+	"two failed refunds are both owed": "order with closed card, work, back up, refund part in Stripe, " +
+		"refund part in Stripe, catch up, restore",
+	"a failed reissue is owed once": "order with closed card, work, back up, refund, work, catch up, " +
+		"refund, work, catch up, restore",
+	"a reissue stays one": "order, work, low balance, refund, work, back up, refund, work, restore, reconcile",
+	"an earlier refund is no reissue": "order, work, back up, refund part in Stripe, wait 20m, restore, " +
+		"low balance, refund, work",
+	"a chargeback ends a debt": "order disputed, work, refund, work, back up, lose dispute, catch up, restore",
+	"a repaid payment is not refunded": "order with closed card, work, refund all in Stripe, catch up, settle, " +
+		"back up, refund, work, restore",
+	"a settlement is repeated": "order with closed card, work, back up, refund, work, catch up, settle, " +
+		"restore, catch up, settle, resend all, work",
+	"an undone settlement is owed": "order with closed card, work, refund, work, catch up, settle, back up, " +
+		"refund, work, catch up, undo, restore, undo",
+	"a settled orphan is not adopted": "back up, order, work, restore, reconcile, settle, resend all, work, " +
+		"undo, another card, work, refund part in Stripe",
+	"an undone orphan is adopted": "back up, order, work, tip, work, restore, reconcile, settle, undo, resend all",
+	"a return fails after a second payment": "back up, order with closed card, work, restore, reconcile, return, " +
+		"step, resend all, work, another card, work",
+	"a return is forgotten": "back up, order with slow refunds, work, restore, reconcile, back up, return, work, " +
+		"restore, resend all, work",
+	"an old orphan's refund fails": "back up, order with closed card, work, restore, wait 8d, catch up, " +
+		"refund all in Stripe, receive events, work",
+	"a disputed orphan is adopted": "back up, order disputed, work, restore, catch up, return, work, resend all, " +
+		"work, wait 25h",
+	"an uncaptured orphan is voided": "back up, authorize, work, restore, reconcile, settle, return, resend all, work",
+}
+
+func TestKnownHistories(t *testing.T) { checkHistories(t, knownHistories) }
+
+func checkHistories(t *testing.T, histories map[string]string) {
 	s := newShop(t)
-	for name, history := range knownHistories {
+	for name, history := range histories {
 		t.Run(name, func(t *testing.T) {
 			m := s.start(t, func(n int) int { return n - 1 })
 			for name := range strings.SplitSeq(history, ", ") {
@@ -78,20 +112,20 @@ func TestKnownHistories(t *testing.T) {
 	}
 }
 
-func TestRandomHistories(t *testing.T) { checkRandomHistories(t, 20) }
+func TestRandomHistories(t *testing.T) { checkRandomHistories(t, 15) }
 
 func checkRandomHistories(t *testing.T, count int) {
 	setDefault(t, "rapid.checks", count)
 	setDefault(t, "rapid.steps", 7) // on average, in each phase
 	setDefault(t, "rapid.nofailfile", true)
-	s, outlines := newShop(t), slices.Sorted(maps.Keys(knownHistories))
+	s := newShop(t)
 
 	rapid.Check(t, func(t *rapid.T) {
 		m := s.start(t, func(n int) int { return uniform(n).Draw(t, "choice") })
 		phase := map[string]func(*rapid.T){"act": func(*rapid.T) { m.doRandom() }}
 
-		if m.choose(4) == 3 {
-			for name := range strings.SplitSeq(knownHistories[pick(m, outlines)], ", ") {
+		if outlines := pick(m, []map[string]string{nil, nil, knownHistories, exceptionHistories}); outlines != nil {
+			for name := range strings.SplitSeq(pick(m, slices.Sorted(maps.Values(outlines))), ", ") {
 				if m.choose(8) == 7 {
 					m.doRandom()
 				}
@@ -134,44 +168,42 @@ func uniform(n int) *rapid.Generator[int] {
 	})
 }
 
-// checkNothingMovedTwice holds after every action. Every request has its own amount, so the check does not depend
-// on the shop's IDs.
-func (m *machine) checkNothingMovedTwice() {
-	paid, refunded := map[int64]int{}, map[int64]int{}
-	for _, intent := range m.stripe.intents() {
-		if intent.holdsMoney() {
-			paid[intent.Amount]++
-			m.expect(paid[intent.Amount] == 1, "charged twice: the request for %d", intent.Amount)
-		}
-	}
-	for _, refund := range query[record](m, `SELECT amount, state FROM refunds WHERE state = 'failed'`) {
-		m.endedRefunds[refund.Amount] = true
-	}
-	for _, refund := range m.stripe.refunds() {
-		refunded[refund.Amount]++
-		m.expect(refunded[refund.Amount] == 1, "refunded twice: the request for %d", refund.Amount)
-		m.expect(!m.endedRefunds[refund.Amount], "refunded after it had ended: the request for %d", refund.Amount)
+// finish lets the shop recover without an operator, and compares its records with Stripe's. If the history has payment
+// exceptions, an operator then clears them.
+func (m *machine) finish() {
+	m.drain()
+	m.retryPaidTips()
+	m.checkRecords()
+
+	hasFailure := slices.ContainsFunc(m.recordedRefunds(), func(r recordedRefund) bool {
+		return r.State == "failed" && !r.Abandoned
+	})
+	if hasFailure || len(m.settlements)+len(m.returned) > 0 || m.exceptions() != (payments.Exceptions{}) {
+		m.abandonStuck()
+		m.checkDebts()
+		m.clearExceptions()
 	}
 }
 
-// finish lets the shop recover without an operator, and then compares its records with Stripe's.
-func (m *machine) finish() {
+// drain runs the shop until it has no work, and has had the chance to see every change at Stripe.
+func (m *machine) drain() {
 	m.history = append(m.history, "-- drain --")
 	m.do("clear faults")
 	m.do("work") // safety must not depend on reconciling first
 	for m.do("deliver delayed") || m.do("pass 3DS") {
 	}
-	for _, wait := range []string{"wait 20m", "wait 5h", "wait 25h", "wait 25h"} {
+	for _, wait := range []string{"wait 20m", "wait 5h", "wait 25h", "wait 25h", "wait 25h"} {
+		before := m.account
 		m.do(wait)
 		m.do("reconcile")
 		m.do("work")
-		if len(m.tasks()) == 0 {
-			m.retryPaidTips()
-			m.checkRecords()
+		// A new refund may still change its status, and a new dispute may have come after the reconciliation.
+		isQuiet := len(before.refunds) == len(m.account.refunds) && len(before.disputes) == len(m.account.disputes)
+		if isQuiet && len(m.tasks()) == 0 {
 			return
 		}
 	}
-	m.expect(false, "never finished: %s", m.tasks()[0].Name)
+	m.expect(false, "never finished")
 }
 
 // retryPaidTips is the one step of recovery that needs an operator: unlike an order, a stuck tip is not adopted by
@@ -192,45 +224,6 @@ func (m *machine) retryPaidTips() {
 			m.do("work")
 			return
 		}
-	}
-}
-
-type record struct {
-	Amount int64
-	State  string
-}
-
-func (m *machine) checkRecords() {
-	status, refunded := map[int64]string{}, map[int64]bool{}
-	for _, intent := range m.stripe.intents() {
-		if intent.holdsMoney() {
-			status[intent.Amount] = intent.Status
-		}
-	}
-	statusOf := map[orders.State]string{orders.Paid: "succeeded", orders.Authorized: "requires_capture"}
-	for _, order := range query[record](m, `SELECT total, state FROM orders ORDER BY id`) {
-		m.expect(status[order.Amount] == statusOf[orders.State(order.State)],
-			"wrong order state: %s in the shop, %q at Stripe", order.State, status[order.Amount])
-	}
-	tips := query[record](m, `SELECT amount, state FROM charges WHERE purpose = 'tip' ORDER BY created_at`)
-	for _, tip := range tips {
-		m.expect((tip.State == "succeeded") == (status[tip.Amount] != ""),
-			"wrong tip state: %s in the shop, %q at Stripe", tip.State, status[tip.Amount])
-	}
-
-	for _, refund := range m.stripe.refunds() {
-		refunded[refund.Amount] = true
-		missing := query[record](m, `
-			SELECT amount, state
-			FROM payments
-			WHERE provider_ref = $1
-				AND NOT EXISTS (SELECT FROM refunds WHERE provider_ref = $2 AND state = 'succeeded')`,
-			refund.PaymentIntent, refund.ID)
-		m.expect(len(missing) == 0, "unrecorded refund: the request for %d", refund.Amount)
-	}
-	for _, refund := range query[record](m, `SELECT amount, state FROM refunds ORDER BY id`) {
-		m.expect((refund.State == "succeeded") == refunded[refund.Amount],
-			"wrong refund state: %s in the shop, refunded at Stripe: %t", refund.State, refunded[refund.Amount])
 	}
 }
 

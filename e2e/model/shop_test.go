@@ -70,7 +70,11 @@ BEGIN
 		JOIN pg_tables ON (schemaname, tablename) = (table_schema, table_name)
 		WHERE table_schema = 'public' AND is_generated = 'NEVER'
 		GROUP BY table_name
+		ORDER BY table_name = 'debts'
 	LOOP
+		IF t.name = 'debts' THEN -- unlike pg_restore, loading the other tables has fired the triggers that fill it
+			load := load || 'DELETE FROM public.debts;';
+		END IF;
 		EXECUTE format('CREATE TABLE snapshot.%1$I (LIKE public.%1$I)', t.name);
 		save := save || format('DELETE FROM snapshot.%1$I; INSERT INTO snapshot.%1$I TABLE public.%1$I;', t.name);
 		clear := clear || format('DELETE FROM public.%I;', t.name);
@@ -153,12 +157,22 @@ type machine struct {
 	restored bool
 	crashAt  string // suffix of the fault point at which a worker will crash
 
-	endedRefunds map[int64]bool // amounts of the refunds ever reported as failed, even if a restore has erased that
+	settlements, savedSettlements []settlement // now, and in the backup
+
+	// A restore erases none of these.
+	account       account // after the last action
+	refundTimes   map[refundKey]*refundTimes
+	endedRefunds  map[refundKey]bool // ever reported as refused or abandoned
+	forgotFailure map[string]bool    // PaymentIntents with a failed refund that the shop no longer shows
+	returned      map[string]bool    // PaymentIntents that were ever paid back in full while they had no payment
 }
 
 // start begins a history with an empty shop and a new Stripe account.
 func (s *shop) start(t tester, choose func(n int) int) *machine {
-	m := &machine{shop: s, t: t, choose: choose, endedRefunds: map[int64]bool{}}
+	m := &machine{
+		shop: s, t: t, choose: choose,
+		refundTimes: map[refundKey]*refundTimes{}, endedRefunds: map[refundKey]bool{}, returned: map[string]bool{},
+	}
 	m.stripe = newSimulator(m)
 	m.exec(`CALL empty.load()`)
 	m.exec(`UPDATE movable_clock.ahead SET by = '0'`)
@@ -170,9 +184,7 @@ func (s *shop) start(t tester, choose func(n int) int) *machine {
 
 // services returns those of a new worker process, because a gateway's circuit breaker runs on real time.
 func (m *machine) services() jobs.Services {
-	gateway := stripe.NewGateway(stripe.Config{
-		Installation: m.inst.ID, SecretKey: secretKey, BaseURL: m.stripe.url, Timeout: time.Minute,
-	})
+	gateway := m.gateway()
 	return jobs.Services{
 		Reconciler: reconcile.New(m.pool, m.ops, gateway, m.inst, discardLog),
 		Payments: payments.NewService(
@@ -180,11 +192,18 @@ func (m *machine) services() jobs.Services {
 	}
 }
 
-// kinds omits emails and merchant webhooks, which move no money.
-var kinds = []string{
-	payments.ChargeKind, payments.CaptureKind, payments.VoidKind, payments.RefundKind, payments.ReturnKind,
-	payments.EventKind,
+func (m *machine) gateway() *stripe.Gateway {
+	return stripe.NewGateway(stripe.Config{
+		Installation: m.inst.ID, SecretKey: secretKey, BaseURL: m.stripe.url, Timeout: time.Minute,
+	})
 }
+
+var moneyKinds = []string{
+	payments.ChargeKind, payments.CaptureKind, payments.VoidKind, payments.RefundKind, payments.ReturnKind,
+}
+
+// kinds omits emails and merchant webhooks, which move no money.
+var kinds = append([]string{payments.EventKind}, moneyKinds...)
 
 // task is work for a worker: an unfinished operation, or a job that requests a status check or a sync.
 type task struct {
@@ -265,6 +284,8 @@ func (m *machine) run(t task) {
 		err = m.payments.SyncIntent(m.ctx, t.Request.PaymentIntent)
 	case payments.TopicSyncAuthorization:
 		err = m.payments.SyncAuthorization(m.ctx, t.Request.PaymentIntent)
+	case payments.TopicSyncDispute:
+		err = m.payments.SyncDispute(m.ctx, t.Request)
 	default:
 		m.runOperation(t)
 	}

@@ -4,4 +4,6 @@ package model
 
 import "testing"
 
+func TestExceptionHistories(t *testing.T) { checkHistories(t, exceptionHistories) }
+
 func TestManyRandomHistories(t *testing.T) { checkRandomHistories(t, 200) }

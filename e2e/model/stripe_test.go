@@ -24,6 +24,9 @@ type simulator struct {
 	mu        sync.Mutex
 	delayPath string // suffix of the next POST to delay
 	delayed   []*http.Request
+
+	lowBalance bool            // the next new refund is refused
+	refused    map[string]bool // by idempotency key, for each refund received
 }
 
 func newSimulator(m *machine) *simulator {
@@ -31,7 +34,7 @@ func newSimulator(m *machine) *simulator {
 	if err != nil {
 		m.t.Fatalf("starting the simulator: %v", err)
 	}
-	s := &simulator{m: m, handler: sim.Handler()}
+	s := &simulator{m: m, handler: sim.Handler(), refused: map[string]bool{}}
 	server := httptest.NewServer(s)
 	s.url = server.URL
 	m.t.Cleanup(func() { server.Close(); _ = sim.Close() })
@@ -42,6 +45,11 @@ func newSimulator(m *machine) *simulator {
 func (s *simulator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.refuses(r) {
+		http.Error(w, `{"error": {"type": "invalid_request_error", "code": "balance_insufficient"}}`,
+			http.StatusBadRequest)
+		return
+	}
 	if s.delayPath == "" || r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, s.delayPath) {
 		s.handler.ServeHTTP(w, r)
 		return
@@ -51,6 +59,26 @@ func (s *simulator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	held.Body = io.NopCloser(bytes.NewReader(body))
 	s.delayPath, s.delayed = "", append(s.delayed, held)
 	w.WriteHeader(http.StatusGatewayTimeout)
+}
+
+// refuses reports whether r is a refund that met a low balance when it was first sent. Unlike a test card, a low
+// balance lets a reissue succeed.
+func (s *simulator) refuses(r *http.Request) bool {
+	if r.Method != http.MethodPost || r.URL.Path != "/v1/refunds" {
+		return false
+	}
+	key := r.Header.Get("Idempotency-Key")
+	if _, seen := s.refused[key]; !seen {
+		s.refused[key], s.lowBalance = s.lowBalance, false
+	}
+	return s.refused[key]
+}
+
+func (s *simulator) setLowBalance(low bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lowBalance = low
+	return true
 }
 
 func (s *simulator) delay(pathSuffix string) bool {
@@ -89,6 +117,7 @@ func (s *simulator) inject(kind, endpoint string) bool {
 
 func (s *simulator) clearFaults() bool {
 	s.delay("")
+	s.setLowBalance(false)
 	s.call(http.MethodDelete, "/_sim/faults", "", nil)
 	return true
 }
@@ -108,6 +137,8 @@ func (s *simulator) authenticate(result string) bool {
 type intent struct {
 	ID, Status string
 	Amount     int64
+	Received   int64 `json:"amount_received"`
+	Capturable int64 `json:"amount_capturable"`
 	NextAction struct {
 		RedirectToURL struct{ URL string } `json:"redirect_to_url"`
 	} `json:"next_action"`
@@ -118,16 +149,66 @@ func (i intent) holdsMoney() bool { return i.Status == "succeeded" || i.Status =
 func (i intent) String() string { return fmt.Sprintf("(%s for %d, %s)", i.ID, i.Amount, i.Status) }
 
 type refund struct {
-	ID            string
+	ID, Status    string
+	Amount        int64
+	PaymentIntent string `json:"payment_intent"`
+	Metadata      struct {
+		Request string `json:"refund_id"` // empty for a return, and for a refund made in Stripe
+	}
+}
+
+func (r refund) key() refundKey {
+	if r.Metadata.Request != "" {
+		r.ID = ""
+	}
+	return refundKey{r.PaymentIntent, r.ID, r.Amount}
+}
+
+type dispute struct {
+	ID, Status    string
 	Amount        int64
 	PaymentIntent string `json:"payment_intent"`
 }
 
 func (s *simulator) intents() []intent { return list[intent](s, "/v1/payment_intents") }
 
-// refunds omits those with which Stripe releases a canceled authorization.
-func (s *simulator) refunds() []refund {
-	return slices.DeleteFunc(list[refund](s, "/v1/refunds"), func(r refund) bool { return r.Amount >= orderUnit })
+// account is a copy of Stripe's state.
+type account struct {
+	intents  []intent
+	refunds  []refund // without those that release a canceled authorization
+	disputes []dispute
+}
+
+func (s *simulator) account() account {
+	a := account{s.intents(), list[refund](s, "/v1/refunds"), list[dispute](s, "/v1/disputes")}
+	a.refunds = slices.DeleteFunc(a.refunds, func(r refund) bool {
+		return slices.ContainsFunc(a.intents, func(i intent) bool { return i.ID == r.PaymentIntent && i.Received == 0 })
+	})
+	return a
+}
+
+func (a account) refunded(i intent) (total int64) {
+	for _, r := range a.refunds {
+		if r.PaymentIntent == i.ID && r.Status != "failed" {
+			total += r.Amount
+		}
+	}
+	return total
+}
+
+// held returns what is authorized, or captured and neither refunded nor charged back.
+func (a account) held(i intent) int64 {
+	held := i.Capturable + i.Received - a.refunded(i)
+	for _, d := range a.disputes {
+		if d.PaymentIntent == i.ID && d.Status == "lost" {
+			held -= d.Amount
+		}
+	}
+	return held
+}
+
+func (a account) openDisputes() []dispute {
+	return slices.DeleteFunc(slices.Clone(a.disputes), func(d dispute) bool { return d.Status == "lost" })
 }
 
 // list returns a collection, newest first. If the request uses up a fault that was meant for the shop, list arms the
