@@ -8,6 +8,7 @@ CREATE TABLE settlements (
     order_public_id text NOT NULL,              -- an orphan's order may not exist
     amount          bigint NOT NULL,            -- what was at stake, which decides who must approve
     owed            bigint NOT NULL,
+    excess          bigint NOT NULL DEFAULT 0,  -- of the debt; it is settled too
     repaid          bigint NOT NULL,            -- outside Stripe
     currency        text NOT NULL CHECK (currency ~ '^[a-z]{3}$'),
     note            text NOT NULL CHECK (note <> ''),
@@ -76,7 +77,8 @@ ALTER TABLE refunds
 -- 0.5.0 has recorded a refund or its failure.
 CREATE TABLE debts (
     payment_id bigint PRIMARY KEY REFERENCES payments ON DELETE CASCADE,
-    amount     bigint NOT NULL CHECK (amount > 0)
+    amount     bigint NOT NULL CHECK (amount > 0),
+    excess     bigint NOT NULL DEFAULT 0 -- promised, but not owed because the payment does not hold it
 );
 
 -- Recomputes a payment's row in debts. The caller has locked the payment.
@@ -90,8 +92,9 @@ CREATE TABLE debts (
 -- +goose StatementBegin
 CREATE FUNCTION update_debt(payment bigint) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-    p    payments;
-    owed bigint;
+    p       payments;
+    missing bigint;
+    held    bigint;
 BEGIN
     DELETE FROM debts WHERE payment_id = payment;
     SELECT * INTO p FROM payments WHERE id = payment;
@@ -113,7 +116,7 @@ BEGIN
         FROM disputes
         WHERE order_id = p.order_id AND payment_id = p.id AND state = 'lost'
         UNION ALL
-        SELECT 0, s.owed, repaid, settled_at, NULL, NULL, NULL
+        SELECT 0, s.owed + s.excess, repaid, settled_at, NULL, NULL, NULL
         FROM settlements s
         WHERE provider_ref = p.provider_ref AND undone_at IS NULL
     ), spans AS MATERIALIZED (
@@ -133,16 +136,14 @@ BEGIN
         ) AS total
         FROM credits c
     )
-    SELECT least(
-        (SELECT coalesce(max(total), 0) FROM totals) - coalesce(sum(amount), 0),
-        p.amount - coalesce(sum(returned), 0) -- what the payment still holds
-    )
-    INTO owed
+    SELECT (SELECT coalesce(max(total), 0) FROM totals) - coalesce(sum(amount), 0),
+        p.amount - coalesce(sum(returned), 0)
+    INTO missing, held
     FROM credits
     WHERE failed_at IS NULL;
 
-    IF owed > 0 THEN
-        INSERT INTO debts VALUES (payment, owed);
+    IF least(missing, held) > 0 THEN
+        INSERT INTO debts VALUES (payment, least(missing, held), greatest(missing - held, 0));
     END IF;
 END $$;
 

@@ -84,7 +84,7 @@ func TestDebt_CountsEachPromiseOnceAcrossARestore(t *testing.T) {
 	}
 }
 
-func TestDebt_IsNotPaidByAnEarlierRefundThatIsImportedLater(t *testing.T) {
+func TestDebt_OutlastsTheImportOfAnEarlierRefundAndEndsWithOneSettlement(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
 	order, charge := f.Place(pt.Visa)
@@ -94,6 +94,10 @@ func TestDebt_IsNotPaidByAnEarlierRefundThatIsImportedLater(t *testing.T) {
 
 	f.Notify("refund.created", intent)
 	require.EqualValues(t, 600, owedOn(f, intent))
+
+	_, err := f.Settle(intent, 0)
+	require.NoError(t, err)
+	require.Empty(t, f.Debts(), "the 400 that the payment did not hold is settled too")
 }
 
 func TestDebt_CountsAReissueOnceIfANewRefundPrecedesItsImport(t *testing.T) {

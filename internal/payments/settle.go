@@ -230,8 +230,9 @@ func insertSettlement(ctx context.Context, tx pgx.Tx, u Unsettled, r SettleReque
 	err = tx.QueryRow(ctx, `
 		WITH settlement AS (
 			INSERT INTO settlements (provider_ref, payment_id, order_public_id, amount, owed, repaid, currency,
-				note, settled_by)
-			VALUES ($1, nullif($2::bigint, 0), $3, $4, $5, $6, $7, $8, $9)
+				note, settled_by, excess)
+			VALUES ($1, nullif($2::bigint, 0), $3, $4, $5, $6, $7, $8, $9,
+				coalesce((SELECT excess FROM debts WHERE payment_id = $2), 0))
 			RETURNING id
 		), reviews AS (
 			UPDATE payment_reviews
