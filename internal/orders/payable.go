@@ -26,7 +26,7 @@ type Payability struct {
 }
 
 // CheckPayable decides whether to remind a buyer of an order and to accept another card for it. Package payments adds
-// the rule for settlements. It reserves nothing, and does not apply to money that has already moved; see
+// the rule for orphans. It reserves nothing, and does not apply to money that has already moved; see
 // [Store.ReopenForPayment].
 func CheckPayable(ctx context.Context, db postgres.DB, orderID int64) (p Payability, err error) {
 	later, err := laterOrders(ctx, db, orderID)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	sdk "github.com/stripe/stripe-go/v76"
@@ -69,7 +70,7 @@ func (c *Comparer) startAdoption(
 		return fmt.Sprintf("its charge is recorded as %s", charge.Outcome), nil
 	}
 
-	if settled, err := OrderSettled(ctx, tx, order.PublicID); err != nil || settled {
+	if states, err := initialOrphans(ctx, tx, order); err != nil || slices.Contains(states, OrphanSettled) {
 		return "another payment of its order is settled", err
 	}
 	if _, err := c.orders.ReopenForPayment(ctx, tx, order.ID); err != nil {

@@ -77,11 +77,11 @@ func RequestRetry(
 		return false, err
 	}
 
-	switch settled, err := OrderSettled(ctx, tx, order.PublicID); {
+	switch refusal, err := orphanRefusal(ctx, tx, order); {
 	case err != nil:
 		return false, err
-	case settled:
-		return false, apperr.New(apperr.Conflict, settledMessage)
+	case refusal != nil:
+		return false, refusal
 	}
 	if _, err := store.Reopen(ctx, tx, order.ID); err != nil {
 		return false, err

@@ -249,3 +249,26 @@ func TestReturnOrphan_CanBeAbandoned(t *testing.T) {
 	}
 	require.Len(t, f.Orphans(), 2)
 }
+
+func TestOrphan_OrderTakesNoCardAfterItsReturnFails(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	restore := f.Backup()
+	id, card := f.Installation.DeriveID("ord", "lost"), payments.Method{PaymentMethod: closedCard}
+	_, key := f.PlaceWith(id, card)
+	intent := f.Succeed(key).ProviderRef
+	restore()
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	f.RefundInStripe(intent, 3600)
+	f.Notify("refund.created", intent)
+	order, key := f.PlaceWith(id, card)
+	require.Equal(t, once.Canceled, f.Run(key).Outcome)
+
+	f.Advance(time.Minute)
+	f.Notify("refund.updated", intent)
+	f.InTx(func(tx pgx.Tx) error {
+		_, err := payments.RequestRetry(t.Context(), tx, f.Ops, f.Orders, order, 1, card)
+		require.ErrorContains(t, err, "still holds")
+		return nil
+	})
+}

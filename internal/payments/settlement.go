@@ -3,6 +3,7 @@ package payments
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -153,26 +154,33 @@ var errSettled = once.Cancel(&oncestripe.Failure{
 	Code: "payment_settled", Detail: "an operator has marked the payment as settled",
 })
 
-// OrderSettled reports whether a PaymentIntent of an order's initial payment is a settled orphan. Unless the order was
-// paid otherwise, it then takes no card. The order need not exist.
-func OrderSettled(ctx context.Context, db postgres.DB, orderPublicID string) (settled bool, err error) {
-	err = db.QueryRow(ctx, `
-		SELECT EXISTS (SELECT FROM unclaimed_intents u WHERE payment = $1 AND `+orphanState+` = 'settled')`,
-		orderPublicID).Scan(&settled)
-	if err != nil {
-		return false, fmt.Errorf("checking whether %s is settled: %w", orderPublicID, err)
-	}
-	return settled, nil
+// initialOrphans returns the states of the orphans of an order's initial payment.
+func initialOrphans(ctx context.Context, db postgres.DB, order orders.Order) ([]OrphanState, error) {
+	return collectRows(ctx, db, "reading the orphans of "+order.PublicID, pgx.RowTo[OrphanState],
+		`SELECT `+orphanState+` FROM unclaimed_intents u WHERE payment = $1`, order.PublicID)
 }
 
-// CheckPayable is like [orders.CheckPayable], and also refuses an order that is settled.
+// orphanRefusal returns a Conflict if an unpaid order must take no card, because its customer has paid and that payment
+// is an open or settled orphan.
+func orphanRefusal(ctx context.Context, db postgres.DB, order orders.Order) (*apperr.Error, error) {
+	states, err := initialOrphans(ctx, db, order)
+	switch {
+	case slices.Contains(states, OrphanOpen):
+		return apperr.New(apperr.Conflict, "The shop still holds an earlier payment for this order."), nil
+	case slices.Contains(states, OrphanSettled):
+		return apperr.New(apperr.Conflict, settledMessage), nil
+	}
+	return nil, err
+}
+
+// CheckPayable is like [orders.CheckPayable], and also refuses an order whose payment is an open or settled orphan.
 func CheckPayable(ctx context.Context, db postgres.DB, orderID int64) (orders.Payability, error) {
 	order, err := orders.Get(ctx, db, orderID)
 	if err != nil {
 		return orders.Payability{}, err
 	}
-	if settled, err := OrderSettled(ctx, db, order.PublicID); err != nil || settled {
-		return orders.Payability{Refusal: apperr.New(apperr.Conflict, settledMessage)}, err
+	if refusal, err := orphanRefusal(ctx, db, order); err != nil || refusal != nil {
+		return orders.Payability{Refusal: refusal}, err
 	}
 	return orders.CheckPayable(ctx, db, orderID)
 }
