@@ -132,13 +132,13 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 	return &once.StuckError{
 		Reason: ReasonAmountMismatch, Err: errors.New(review.Note),
 		OnCommit: func(ctx context.Context, tx pgx.Tx) error {
+			if err := s.orders.MarkNeedsReview(ctx, tx, p.OrderID); err != nil {
+				return err
+			}
 			if _, err := insertReview(ctx, tx, review); err != nil {
 				return err
 			}
-			if err := RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: intent.ID}); err != nil {
-				return err
-			}
-			return s.orders.MarkNeedsReview(ctx, tx, p.OrderID)
+			return RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: intent.ID})
 		},
 	}
 }

@@ -89,8 +89,8 @@ func LockUnsettled(ctx context.Context, tx pgx.Tx, intent string) (Unsettled, er
 	return FindUnsettled(ctx, tx, intent)
 }
 
-// lockIntent takes the lock of Return and adoption, and then that of Refund if the PaymentIntent has a payment. If it
-// has none, lockIntent locks its order, so that no other card can be tried in the meantime.
+// lockIntent locks whichever of these a PaymentIntent has, in this order: its orphan, which holds off Return and
+// adoption; its order's payments, which holds off Refund; and its order, which holds off another card.
 func lockIntent(ctx context.Context, tx pgx.Tx, intent string) error {
 	orphan, err := lockOrphan(ctx, tx, intent)
 	if err != nil {
@@ -101,7 +101,11 @@ func lockIntent(ctx context.Context, tx pgx.Tx, intent string) error {
 		return err
 	}
 	if recorded {
-		return lockOrderPayments(ctx, tx, payment.OrderID)
+		if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
+			return err
+		}
+		_, err := orders.Lock(ctx, tx, payment.OrderID)
+		return err
 	}
 	charge, found, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
 	if found {

@@ -80,9 +80,8 @@ func FindSettlement(ctx context.Context, db postgres.DB, id int64) (Settlement, 
 	return s, err
 }
 
-// UndoSettlement withdraws a settlement in tx, so that what it has settled needs attention again. It returns the errors
-// of [FindSettlement] and [CheckUndo].
-func UndoSettlement(ctx context.Context, tx pgx.Tx, id int64, actor string) (Settlement, error) {
+// LockSettlement is like FindSettlement, and takes the locks of [LockUnsettled].
+func LockSettlement(ctx context.Context, tx pgx.Tx, id int64) (Settlement, error) {
 	s, err := FindSettlement(ctx, tx, id)
 	if err != nil {
 		return s, err
@@ -90,7 +89,14 @@ func UndoSettlement(ctx context.Context, tx pgx.Tx, id int64, actor string) (Set
 	if err := lockIntent(ctx, tx, s.PaymentIntent); err != nil {
 		return s, err
 	}
-	if s, err = FindSettlement(ctx, tx, id); err != nil { // it may have been undone while we waited for the lock
+	return FindSettlement(ctx, tx, id) // it may have been undone while we waited
+}
+
+// UndoSettlement withdraws a settlement in tx, so that what it has settled needs attention again. It returns the errors
+// of [FindSettlement] and [CheckUndo].
+func UndoSettlement(ctx context.Context, tx pgx.Tx, id int64, actor string) (Settlement, error) {
+	s, err := LockSettlement(ctx, tx, id)
+	if err != nil {
 		return s, err
 	}
 	if err := CheckUndo(ctx, tx, s); err != nil {

@@ -82,7 +82,7 @@ func (s *Service) Undo(ctx context.Context, tx pgx.Tx, r Request) (Result, error
 	if err := r.normalize(auth.Operator); err != nil {
 		return Result{}, err
 	}
-	settled, err := payments.FindSettlement(ctx, tx, r.Settlement.ID)
+	settled, err := payments.LockSettlement(ctx, tx, r.Settlement.ID)
 	if err != nil {
 		return Result{}, err
 	}
