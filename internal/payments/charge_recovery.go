@@ -99,9 +99,11 @@ func catchUp(
 // handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
 // order. Once all of it has been refunded in Stripe, or it is settled, the next run ends the attempt.
 func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent *sdk.PaymentIntent) error {
+	// An undo may have passed CheckUndo before this charge checkpointed the PaymentIntent. The lock waits for that undo,
+	// so that the charge does not fail for a settlement that is being withdrawn.
 	var orphan OrphanPayment
 	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
-		orphan, err = lockOrphan(ctx, tx, intent.ID) // waits for an undo that has not seen this charge
+		orphan, err = lockOrphan(ctx, tx, intent.ID)
 		return err
 	})
 	if err != nil {
@@ -123,7 +125,7 @@ func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParam
 
 	received := cmp.Or(intent.AmountReceived, intent.AmountCapturable)
 	review := Review{
-		Intent: intent.ID, OrderID: p.OrderID, OpKey: op.Key,
+		ProviderRef: intent.ID, OrderID: p.OrderID, OpKey: op.Key,
 		Expected: money.Money{Amount: p.Amount, Currency: p.Currency},
 		Received: money.Money{Amount: received, Currency: string(intent.Currency)},
 	}

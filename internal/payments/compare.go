@@ -82,7 +82,7 @@ func (c *Comparer) comparePayment(ctx context.Context, pi *sdk.PaymentIntent) (F
 	}
 	// The order stays paid, because it may have shipped.
 	return c.openReview(ctx, Review{
-		Intent: pi.ID, OrderID: payment.OrderID, OpKey: payment.OpKey, Expected: payment.Amount, Received: received,
+		ProviderRef: pi.ID, OrderID: payment.OrderID, OpKey: payment.OpKey, Expected: payment.Amount, Received: received,
 		Note: fmt.Sprintf("Stripe captured %s, but %s is recorded", received, payment.Amount),
 	})
 }
@@ -108,7 +108,7 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 		return FindingStale, local, nil
 	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == sdk.RefundStatusSucceeded:
 		finding, err := c.openReview(ctx, Review{
-			Intent: remote.ID, OrderID: local.OrderID, OpKey: cmp.Or(local.OpKey, payment.OpKey),
+			ProviderRef: remote.ID, OrderID: local.OrderID, OpKey: cmp.Or(local.OpKey, payment.OpKey),
 			Expected: local.Amount, Received: amountOf(remote),
 			Note: fmt.Sprintf("Stripe refunded %s (%s), but refund %s is recorded as %s (%s)",
 				amountOf(remote), remote.Status, local.PublicID, local.Amount, local.State),

@@ -19,8 +19,9 @@ import (
 // OrphanState says what has become of an orphan. See "Payment exceptions" in docs/architecture.md.
 type OrphanState string
 
-// Orphan states. The empty state is that of a PaymentIntent which has never been an orphan.
+// Orphan states.
 const (
+	OrphanNone     OrphanState = ""         // the PaymentIntent has never been an orphan
 	OrphanOpen     OrphanState = "open"     // Stripe holds money that no order has taken
 	OrphanReturned OrphanState = "returned" // refunded, voided or charged back; it reopens if a refund fails
 	OrphanAdopted  OrphanState = "adopted"  // a charge has recorded it as a payment; final

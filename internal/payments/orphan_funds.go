@@ -87,7 +87,7 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, orphanNote string) (Or
 		if newDispute || f.held != before.Held.Amount {
 			return OrphanSettled, warnIfSettled(ctx, tx, pi.ID)
 		}
-	case f.held > 0 && (before.State != "" || orphanNote != ""):
+	case f.held > 0 && (before.State != OrphanNone || orphanNote != ""):
 		return OrphanOpen, markOrphanOpen(ctx, tx, pi, orphanNote)
 	case f.held == 0 && before.State == OrphanOpen:
 		_, err := tx.Exec(ctx, `UPDATE unclaimed_intents SET finalized_at = read_at WHERE provider_ref = $1`, pi.ID)

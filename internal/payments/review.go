@@ -18,7 +18,7 @@ import (
 
 // Review records a payment or refund that Stripe reports differently than expected.
 type Review struct {
-	Intent        string // Stripe's ID of the PaymentIntent or refund
+	ProviderRef   string // Stripe's ID of the PaymentIntent or refund
 	OrderID       int64
 	OpKey         once.Key    // of the charge or refund
 	Expected      money.Money // zero for a duplicate refund
@@ -59,10 +59,10 @@ func insertReview(ctx context.Context, db postgres.DB, r Review) (open bool, _ e
 		SET (expected, expected_currency, received, received_currency, note) = ($4, $5, $6, $7, $8),
 			finalized_at = NULL
 		WHERE v.settlement_id IS NULL`,
-		r.Intent, r.OrderID, r.OpKey,
+		r.ProviderRef, r.OrderID, r.OpKey,
 		r.Expected.Amount, r.Expected.Currency, r.Received.Amount, r.Received.Currency, r.Note)
 	if err != nil {
-		return false, fmt.Errorf("opening a review of %s: %w", r.Intent, err)
+		return false, fmt.Errorf("opening a review of %s: %w", r.ProviderRef, err)
 	}
 	return tag.RowsAffected() == 1, nil
 }
@@ -83,7 +83,7 @@ func (c *Comparer) openReview(ctx context.Context, r Review) (Finding, error) {
 	if open, err := insertReview(ctx, c.pool, r); err != nil || !open {
 		return FindingNone, err
 	}
-	c.log.ErrorContext(ctx, "records differ from Stripe", "order", r.OrderID, "provider_ref", r.Intent, "note", r.Note)
+	c.log.ErrorContext(ctx, "records differ from Stripe", "order", r.OrderID, "provider_ref", r.ProviderRef, "note", r.Note)
 	return FindingMismatch, nil
 }
 
@@ -92,7 +92,8 @@ func (c *Comparer) openReview(ctx context.Context, r Review) (Finding, error) {
 func (c *Comparer) reviewDuplicate(ctx context.Context, payment Payment, remote *sdk.Refund) error {
 	key := stripe.OperationOf(remote)
 	original, found, err := queryRefund(ctx, c.pool, `r.op_key = $1`, key)
-	if err != nil || key == "" || !found && remote.Metadata[stripe.MetadataRefund] == "" { // the latter is a return
+	isOrphanReturn := !found && remote.Metadata[stripe.MetadataRefund] == ""
+	if err != nil || key == "" || isOrphanReturn {
 		return err
 	}
 	imported, found, err := queryRefund(ctx, c.pool,
@@ -101,7 +102,7 @@ func (c *Comparer) reviewDuplicate(ctx context.Context, payment Payment, remote 
 		return err
 	}
 	_, err = c.openReview(ctx, Review{
-		Intent: remote.ID, OrderID: payment.OrderID, OpKey: payment.OpKey,
+		ProviderRef: remote.ID, OrderID: payment.OrderID, OpKey: payment.OpKey,
 		Expected: money.Money{Currency: imported.Amount.Currency}, Received: imported.Amount,
 		Note: fmt.Sprintf("Stripe refunded %s as a duplicate of refund %s", imported.Amount,
 			cmp.Or(original.PublicID, postgres.CleanText(remote.Metadata[stripe.MetadataRefund]))),
@@ -118,13 +119,13 @@ func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, 
 			OR EXISTS (SELECT FROM refunds WHERE (provider_ref, amount, currency, state) = ($1, $2, $3, 'succeeded'))
 			OR EXISTS (SELECT FROM charges WHERE provider_ref = $1 AND state <> 'succeeded'),
 			EXISTS (SELECT FROM refunds WHERE provider_ref = $1 AND state = 'failed')`,
-		r.Intent, r.Received.Amount, r.Received.Currency).Scan(&resolved, &recordedAsFailed)
+		r.ProviderRef, r.Received.Amount, r.Received.Currency).Scan(&resolved, &recordedAsFailed)
 	if err != nil {
-		return false, fmt.Errorf("rechecking the review of %s: %w", r.Intent, err)
+		return false, fmt.Errorf("rechecking the review of %s: %w", r.ProviderRef, err)
 	}
 	resolved = resolved && r.Expected.Amount > 0 // recording a duplicate does not make it right
 	if recordedAsFailed {
-		remote, _, err := c.gateway.RetrieveRefund(ctx, r.Intent)
+		remote, _, err := c.gateway.RetrieveRefund(ctx, r.ProviderRef)
 		if err != nil && !oncestripe.IsNotFound(err) {
 			return false, err
 		}
@@ -133,5 +134,5 @@ func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, 
 	if !resolved {
 		return false, nil
 	}
-	return true, resolveReview(ctx, c.pool, r.Intent)
+	return true, resolveReview(ctx, c.pool, r.ProviderRef)
 }

@@ -27,7 +27,7 @@ type Unsettled struct {
 
 	paymentID     int64
 	orderPublicID string
-	attempt       int // the latest at an orphan's payment
+	attempt       int // number of the latest attempt at the payment that an orphan names
 }
 
 // SettleRequest is an operator's statement that nothing more is owed on a PaymentIntent.
@@ -185,7 +185,7 @@ func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 		return err
 	}
 	u.Orphan, u.Owed, u.orderPublicID = true, orphan.Held, orphan.OrderPublicID
-	if orphan.State == "" && len(u.Reviews) > 0 {
+	if orphan.State == OrphanNone && len(u.Reviews) > 0 {
 		if orphan.Held.Amount == 0 { // or its funds have not been read yet
 			return apperr.New(apperr.Conflict,
 				"Payment %s is not known to hold any money. Choose Check status on its charge.", u.PaymentIntent)
@@ -224,7 +224,7 @@ func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 // reviewed returns the Stripe IDs of the objects under review.
 func (u Unsettled) reviewed() (ids []string) {
 	for _, r := range u.Reviews {
-		ids = append(ids, r.Intent)
+		ids = append(ids, r.ProviderRef)
 	}
 	return ids
 }

@@ -94,10 +94,13 @@ func (c *Comparer) compareUnrecorded(ctx context.Context, pi *sdk.PaymentIntent,
 			finding = FindingStale
 		}
 	}
+	if err != nil || orphan.Intent == "" { // without a row, it is a charge's own PaymentIntent and was canceled
+		return finding, err
+	}
 	// A charge that will record the payment reads the funds itself. An existing orphan is updated even then, because its
 	// state decides whether the charge may adopt it.
-	if err != nil || orphan.Intent == "" || finding == FindingStale && orphan.State == "" {
-		return finding, err
+	if finding == FindingStale && orphan.State == OrphanNone {
+		return finding, nil
 	}
 
 	funds, err := c.readFunds(ctx, pi)

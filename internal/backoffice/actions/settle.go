@@ -149,7 +149,7 @@ func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Ac
 	}
 	for _, r := range u.Reviews {
 		a.Description += fmt.Sprintf(" Accepts that Stripe shows %s for %s, where %s was expected.",
-			r.Received, r.Intent, r.Expected)
+			r.Received, r.ProviderRef, r.Expected)
 	}
 
 	payment, _, err := payments.PaymentByIntent(ctx, db, u.PaymentIntent)

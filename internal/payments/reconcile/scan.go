@@ -210,8 +210,8 @@ func (s *scan) recheckReviews(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !resolved && !slices.Contains(reported, review.Intent) {
-			s.report.Reviews = append(s.report.Reviews, review.Intent)
+		if !resolved && !slices.Contains(reported, review.ProviderRef) {
+			s.report.Reviews = append(s.report.Reviews, review.ProviderRef)
 		}
 	}
 	return nil

@@ -139,13 +139,13 @@ func (a *Admin) readReviews(ctx context.Context, q query) (listResult, error) {
 	f, fields := exceptionFilter(q)
 	list, err := payments.Reviews(ctx, a.Pool, f)
 	list, next := paginate(list, q.limit, func(r payments.Review) string {
-		return formatTimeCursor(r.FoundAt, r.Intent)
+		return formatTimeCursor(r.FoundAt, r.ProviderRef)
 	})
 
 	table := tableOf(list, func(r payments.Review) []field {
 		return []field{
 			col("order", "Order", orderCell(r.OrderID)),
-			col("provider_ref", "Stripe ID", a.stripeCell(r.Intent)),
+			col("provider_ref", "Stripe ID", a.stripeCell(r.ProviderRef)),
 			num("expected", "Expected", moneyCell(r.Expected)),
 			data("expected_currency", r.Expected.Currency),
 			num("received", "Received", moneyCell(r.Received)),
