@@ -68,7 +68,13 @@ func (m *machine) checkCharges() {
 		m.expect(status[order.Amount] == statusOf[orders.State(order.State)],
 			"wrong order state: %s in the shop, %q at Stripe", order.State, status[order.Amount])
 	}
-	tips := query[record](m, `SELECT amount, state FROM charges WHERE purpose = 'tip' ORDER BY created_at`)
+	// A tip that ended before its order was paid may be an orphan, which checkMoney covers.
+	tips := query[record](m, `
+		SELECT c.amount, c.state
+		FROM charges c
+		JOIN orders o ON o.id = c.order_id
+		WHERE c.purpose = 'tip' AND (c.state <> 'canceled' OR o.paid_at < c.finalized_at)
+		ORDER BY c.created_at`)
 	for _, tip := range tips {
 		m.expect((tip.State == "succeeded") == (status[tip.Amount] != ""),
 			"wrong tip state: %s in the shop, %q at Stripe", tip.State, status[tip.Amount])

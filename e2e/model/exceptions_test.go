@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
+	"once/onceadmin"
 	"shop/internal/backoffice/actions"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
@@ -180,6 +181,25 @@ func (m *machine) undoSettlement() bool {
 		m.settlements = slices.Delete(m.settlements, i, i+1)
 	}
 	return true
+}
+
+// abandonStrandedTips turns the paid tips of unpaid orders into orphans. Such a tip waits for an order whose own
+// payment was returned or settled, and the shop must have asked for an operator by now.
+func (m *machine) abandonStrandedTips() {
+	for _, tip := range query[struct {
+		Key    once.Key
+		Amount int64
+	}](m, `
+		SELECT c.op_key, c.amount
+		FROM charges c
+		JOIN orders o ON o.id = c.order_id
+		WHERE c.purpose = 'tip' AND c.state = 'requested' AND o.state <> 'paid'
+		ORDER BY c.amount`) {
+		attention, err := onceadmin.NewQueries(m.pool).Attention(m.ctx)
+		m.must(err)
+		m.expect(len(attention) > 0, "the tip of %d waits unnoticed", tip.Amount)
+		m.perform(actions.Request{Name: actions.Abandon, Key: tip.Key})
+	}
 }
 
 // abandonStuck ends the stuck operations, which may hide a debt or keep an exception from being settled.

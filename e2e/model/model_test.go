@@ -94,7 +94,8 @@ var exceptionHistories = map[string]string{
 		"refund all in Stripe, receive events, work",
 	"a disputed orphan is adopted": "back up, order disputed, work, restore, catch up, return, work, resend all, " +
 		"work, wait 25h",
-	"an uncaptured orphan is voided": "back up, authorize, work, restore, reconcile, settle, return, resend all, work",
+	"a tip outlives its order's payment": "back up, order, work, tip, work, restore, reconcile, settle, resend all",
+	"an uncaptured orphan is voided":     "back up, authorize, work, restore, reconcile, settle, return, resend all",
 }
 
 func TestKnownHistories(t *testing.T) { checkHistories(t, knownHistories) }
@@ -202,11 +203,14 @@ func (m *machine) drain() {
 		if isQuiet && len(m.tasks()) == 0 {
 			return
 		}
+		if wait == "wait 25h" {
+			m.abandonStrandedTips()
+		}
 	}
 	m.expect(false, "never finished")
 }
 
-// retryPaidTips is the one step of recovery that needs an operator: unlike an order, a stuck tip is not adopted by
+// retryPaidTips is a step of recovery that needs an operator: unlike an order, a stuck tip is not adopted by
 // reconciliation when Stripe holds its money.
 func (m *machine) retryPaidTips() {
 	for _, tip := range query[record](m, `
