@@ -25,6 +25,7 @@ var layers = [][]string{
 	{"migrations", "templates", "examples"},
 	{"internal/orders"},
 	{"internal/payments", "internal/receipts", "internal/webhooks"},
+	{"internal/effects"},
 	{"internal/backoffice", "internal/verify"},
 	{"internal/web", "internal/jobs"},
 	{"internal/app"},

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"once"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
@@ -16,7 +16,7 @@ import (
 var markDelivered = definition{
 	name: MarkDelivered,
 	applies: func(t target) bool {
-		return kinds.Get(t.Kind).Provider == kinds.Mail && t.State != once.Done && t.OutcomeUnknown
+		return effects.KindNamed(t.Kind).Provider == effects.Mail && t.State != once.Done && t.OutcomeUnknown
 	},
 	describe: func(t target) Action {
 		if receipts.AwaitsRecipient(t.Operation) {

@@ -6,7 +6,7 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/payments"
 	"shop/internal/platform/opstore"
 	"shop/internal/requests"
@@ -32,7 +32,7 @@ var retry = definition{
 			a.Description = "Sends the request again, on your word that it is safe."
 			a.Warning = "If an earlier request also takes effect, this one is a duplicate. " + t.whatToCheck()
 		}
-		if kinds.Get(t.Kind).Provider == kinds.Mail {
+		if effects.KindNamed(t.Kind).Provider == effects.Mail {
 			a.Description = t.nextAttempt("Tries again to send this same email, to finish this operation.").Description
 		}
 		if t.beingAbandoned() {
@@ -154,7 +154,7 @@ func (t target) nextAttempt(description string) Action {
 
 // whatToCheck tells an operator what to do before giving consent.
 func (t target) whatToCheck() string {
-	if kinds.Get(t.Kind).Provider == kinds.Stripe {
+	if effects.KindNamed(t.Kind).Provider == effects.Stripe {
 		return "Check the payment and the request log in Stripe. After a 5xx or no response, ask Stripe support."
 	}
 	return "Check the provider's log."

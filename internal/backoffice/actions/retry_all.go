@@ -12,7 +12,7 @@ import (
 	"once/onceadmin"
 	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
@@ -138,7 +138,7 @@ func (s *Service) isRoutineRetry(t target) bool {
 		return false
 	case t.beingAbandoned(), t.State == once.Stuck && t.NeedsConsent:
 		return false
-	case t.State == once.Stuck && t.OutcomeUnknown && kinds.Get(t.Kind).Provider == kinds.Mail:
+	case t.State == once.Stuck && t.OutcomeUnknown && effects.KindNamed(t.Kind).Provider == effects.Mail:
 		return false // it may have been delivered, whatever it is stuck for
 	}
 	a := retry.on(t)

@@ -9,7 +9,7 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
@@ -113,9 +113,9 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	return err
 }
 
-func (t target) movesMoney() bool { return kinds.Get(t.Kind).MovesMoney }
+func (t target) movesMoney() bool { return effects.KindNamed(t.Kind).MovesMoney }
 
-func (t target) isMessage() bool { return kinds.Get(t.Kind).IsMessage() }
+func (t target) isMessage() bool { return effects.KindNamed(t.Kind).IsMessage() }
 
 func (t target) inProgress() bool { return t.State != once.Done && t.State != once.Stuck }
 

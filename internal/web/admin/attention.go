@@ -12,7 +12,7 @@ import (
 	"once/onceadmin"
 	"once/oncestripe"
 	"shop/internal/backoffice/actions"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
@@ -170,7 +170,7 @@ func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 		Reason: reasonLabel(g.Reason), Cause: brief(g.Cause()), Advice: advice, Since: g.Oldest,
 		URL: operationURL(g.OldestKey),
 	}
-	if g.Count > 1 && slices.Contains(kinds.Names(), g.Kind) { // the list rejects unknown kinds
+	if g.Count > 1 && slices.Contains(effects.KindNames(), g.Kind) { // the list rejects unknown kinds
 		group := actions.Group{Kind: g.Kind, Reason: g.Reason, Stuck: g.Stuck}
 		t.URL = groupListURL(group)
 		if group.AllowsRetryAll() && !g.NeedsConsent {

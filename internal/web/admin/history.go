@@ -11,7 +11,7 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/platform/postgres"
 	"shop/templates/ui"
 )
@@ -151,11 +151,13 @@ func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry
 }
 
 // providerName names the service that operations of a kind call.
-func providerName(kind string) string { return cmp.Or(string(kinds.Get(kind).Provider), "Provider") }
+func providerName(kind string) string {
+	return cmp.Or(string(effects.KindNamed(kind).Provider), "Provider")
+}
 
 // summarizeCall describes a call's result, such as "Stripe returned 502; outcome unknown".
 func summarizeCall(kind string, call once.CallInfo) string {
-	isStripe := kinds.Get(kind).Provider == kinds.Stripe
+	isStripe := effects.KindNamed(kind).Provider == effects.Stripe
 	isStripeWrite := isStripe && call.Key != ""
 
 	var text string

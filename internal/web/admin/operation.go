@@ -13,7 +13,7 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
@@ -130,7 +130,7 @@ func operationSummary(op once.Operation) views.OperationRow {
 
 // inspector derives an operation key from the kind and identity parameters, and looks the operation up.
 func (a *Admin) inspector(c *gin.Context) error {
-	v := views.InspectorView{Kinds: kinds.Names(), Kind: c.Query("kind"), Identity: c.Query("identity")}
+	v := views.InspectorView{Kinds: effects.KindNames(), Kind: c.Query("kind"), Identity: c.Query("identity")}
 	render := func(status int) error {
 		v.Shell = a.shell(c)
 		return httpx.Render(c, status, views.InspectorPage(v))

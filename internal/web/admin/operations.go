@@ -15,7 +15,7 @@ import (
 
 	"once"
 	"once/onceadmin"
-	"shop/internal/backoffice/kinds"
+	"shop/internal/effects"
 	"shop/internal/orders"
 	"shop/internal/outbox"
 	"shop/internal/payments"
@@ -145,7 +145,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (opstore.Filter, [
 	var (
 		search  = searchField(q, "Order, name, email, key, pi_… or req_…", operationSearchHelp)
 		state   = stateField(q, append([]string{stateNeedsAttention}, operationStates...)...)
-		kind    = selectField(q, "kind", "Kind", "All kinds", optionsOf(kinds.Names()...))
+		kind    = selectField(q, "kind", "Kind", "All kinds", optionsOf(effects.KindNames()...))
 		subject = collapsed(textField(q, "subject", "Subject", "order 1042"))
 		outcome = collapsed(selectField(q, "outcome", "Outcome", "All outcomes", outcomeOptions))
 		age     = collapsed(selectField(q, "age", "Time in state", "Any", ageOptions))

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
-	"shop/internal/backoffice/kinds"
 	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/effects"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/verify"
@@ -35,7 +35,7 @@ func TestKinds_ListsEveryDeclaredKind(t *testing.T) {
 		}
 		return err
 	}))
-	require.ElementsMatch(t, declared, kinds.Names())
+	require.ElementsMatch(t, declared, effects.KindNames())
 }
 
 func TestViolationURL_LinksEverySubject(t *testing.T) {

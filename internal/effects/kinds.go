@@ -1,6 +1,6 @@
-// Package kinds lists the shop's operation kinds, with what the dashboard and operator actions need to know about each.
+// Package effects lists the shop's operation kinds, with what the dashboard and operator actions need to know about each.
 // The package that handles a kind defines its identity, parameters and result.
-package kinds
+package effects
 
 import (
 	"slices"
@@ -31,7 +31,7 @@ type Kind struct {
 // IsMessage reports whether the kind sends an email or a webhook, whose delivery cannot be looked up.
 func (k Kind) IsMessage() bool { return k.Provider == Mail || k.Provider == Endpoint }
 
-var all = []Kind{
+var kinds = []Kind{
 	{Name: payments.ChargeKind, Provider: Stripe, MovesMoney: true},
 	{Name: payments.RefundKind, Provider: Stripe, MovesMoney: true},
 	{Name: payments.CaptureKind, Provider: Stripe, MovesMoney: true},
@@ -47,17 +47,17 @@ var all = []Kind{
 	{Name: receipts.Kind, Provider: Mail},
 }
 
-// Get returns the kind with the given name, or the zero value if there is none.
-func Get(name string) Kind {
-	if i := slices.IndexFunc(all, func(k Kind) bool { return k.Name == name }); i >= 0 {
-		return all[i]
+// KindNamed returns the kind with the given name, or the zero value if there is none.
+func KindNamed(name string) Kind {
+	if i := slices.IndexFunc(kinds, func(k Kind) bool { return k.Name == name }); i >= 0 {
+		return kinds[i]
 	}
 	return Kind{}
 }
 
-// Names returns the name of every kind.
-func Names() (names []string) {
-	for _, k := range all {
+// KindNames returns the name of every kind.
+func KindNames() (names []string) {
+	for _, k := range kinds {
 		names = append(names, k.Name)
 	}
 	return names
