@@ -18,6 +18,7 @@ import (
 
 	"once"
 	"shop/internal/backoffice/actions"
+	"shop/internal/effects"
 	"shop/internal/jobs"
 	"shop/internal/orders"
 	"shop/internal/outbox"
@@ -99,6 +100,10 @@ type process struct {
 }
 
 func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_ *process, err error) {
+	routes, err := effects.NewRoutes(c.addedRoutes()...)
+	if err != nil {
+		return nil, err
+	}
 	p := &process{config: c}
 	if p.zone, err = time.LoadLocation(c.TimeZone); err != nil {
 		return nil, err
@@ -132,6 +137,7 @@ func newProcess(ctx context.Context, c Config, role string, log *slog.Logger) (_
 		return nil, err
 	}
 
+	p.queue.Routes = routes
 	p.queue.Letterhead = receipts.NewLetterhead(c.ShopName, p.zone)
 	p.relay = outbox.NewRelay(p.Pool, p.queue.Dispatch, outbox.RelayOptions{Log: log})
 	p.events = payments.NewEvents(p.Pool, p.ops, p.installation, log)

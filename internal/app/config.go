@@ -226,6 +226,7 @@ type Config struct {
 	JobsConfig     `group:"Jobs"`
 	SecurityConfig `group:"Security"`
 	LogConfig      `group:"Telemetry"`
+	EffectsConfig  `group:"Effects"`
 
 	DBWait time.Duration `env:"SHOP_DB_WAIT" default:"5m" group:"Database" help:"How long web and worker wait at startup for a writable, migrated database."`
 

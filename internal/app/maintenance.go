@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/backoffice/audit"
+	"shop/internal/effects"
 	"shop/internal/orders"
 	"shop/internal/payments/reconcile"
 	"shop/internal/platform/backoff"
@@ -115,8 +116,9 @@ func (db *DB) ImportProducts(ctx context.Context, file string, p orders.ImportPa
 
 // VerifyConfig configures [DB.Verify].
 type VerifyConfig struct {
-	StripeConfig `group:"Stripe"`
-	InboxURL     string `kong:"-"` // origin of the mail simulator; only shopdev sets it
+	StripeConfig  `group:"Stripe"`
+	EffectsConfig `group:"Effects"`
+	InboxURL      string `kong:"-"` // origin of the mail simulator; only shopdev sets it
 
 	StripeSim string `placeholder:"URL" help:"Simulator whose request log to check. Defaults to STRIPE_API_BASE."`
 	Strict    bool   `help:"Treat a duplicate email as a violation, although SMTP cannot prevent one."`
@@ -135,6 +137,10 @@ func (c VerifyConfig) Validate() error {
 
 // Verify checks the invariants once. Violations are in the report, not the error.
 func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error) {
+	routes, err := effects.NewRoutes(c.addedRoutes()...)
+	if err != nil {
+		return verify.Report{}, err
+	}
 	sessions, err := db.sessionPool(ctx)
 	if err != nil {
 		return verify.Report{}, err
@@ -152,7 +158,7 @@ func (db *DB) Verify(ctx context.Context, c VerifyConfig) (verify.Report, error)
 	logSource := c.StripeConfig
 	logSource.StripeAPIBase = cmp.Or(c.StripeSim, c.StripeAPIBase)
 	return verify.Run(ctx, verify.Sources{
-		Pool: sessions, Provider: gateway, Simulator: logSource.simulator(),
+		Pool: sessions, Provider: gateway, Routes: routes, Simulator: logSource.simulator(),
 		InboxURL: c.InboxURL, Since: c.Since, Strict: c.Strict,
 	})
 }

@@ -75,7 +75,9 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 	}
 	sender := receipts.NewSender(transport, c.MailFrom, p.installation)
 	gateway := p.stripe.Gateway
-	sources := verify.Sources{Pool: sessions, Provider: gateway, InboxURL: c.InboxURL, Simulator: c.simulator()}
+	sources := verify.Sources{
+		Pool: sessions, Provider: gateway, Routes: p.queue.Routes, InboxURL: c.InboxURL, Simulator: c.simulator(),
+	}
 
 	services := jobs.Services{
 		Payments: payments.NewService(payments.Config{
@@ -89,6 +91,7 @@ func (p *process) newWorker(ctx context.Context) (task, error) {
 			Guard: webhooks.NewGuard(c.WebhookAllow), Box: p.box, Sender: sender, Log: p.log,
 		}),
 	}
+	p.registerEffects(c.EffectsConfig)
 	worker, err := jobs.NewWorker(ctx, p.queue, services, jobs.Config{
 		Workers: c.Workers, VerifyInterval: c.VerifyInterval, Wake: p.relay.Wake,
 		Zone: p.zone, OrderTTL: c.UnpaidOrderTTL, ResponseRetention: c.ResponseRetention, SessionPool: sessions,

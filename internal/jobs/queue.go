@@ -1,7 +1,7 @@
 // Package jobs connects the outbox and operations to the River job queue.
 //
-// [Queue.Dispatch] turns outbox messages into operations and jobs, and a [Worker] runs the jobs. registry.go has the
-// route of each topic and the queue of each operation kind.
+// [Queue.Dispatch] turns outbox messages into operations and jobs, and a [Worker] runs the jobs. Package effects has
+// the routes of each topic and the queue of each operation kind.
 //
 // There are three types of job. An operation job only delivers or wakes an operation, so a duplicate is harmless and
 // the sweeper replaces a lost one. A sync job fetches an object's current state from Stripe. A periodic job runs a
@@ -22,6 +22,7 @@ import (
 	"once"
 	"once/onceadmin"
 	"once/onceriver"
+	"shop/internal/effects"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/opstore"
@@ -33,6 +34,8 @@ import (
 type Queue struct {
 	// Letterhead is given to the customer emails that are queued. Set it before the Queue is used.
 	Letterhead receipts.Letterhead
+	// Routes says which operations each message calls for. Set it before the Queue is used.
+	Routes effects.Routes
 
 	pool   *pgxpool.Pool
 	ops    *once.Client
@@ -50,46 +53,58 @@ func NewQueue(pool *pgxpool.Pool, ops *once.Client, log *slog.Logger) (*Queue, e
 	if err != nil {
 		return nil, fmt.Errorf("creating the job queue: %w", err)
 	}
-	ops.SetQueue(onceriver.Queue{Client: client, Names: queues})
+	ops.SetQueue(onceriver.Queue{Client: client, Names: effects.Queues()})
 	return &Queue{pool: pool, ops: ops, client: client, log: log}, nil
 }
 
 // batch collects the work that the messages of one transaction call for.
 type batch struct {
 	requests []once.Request
-	sources  []outbox.Message // of each request
+	sources  []source // of each request
 	jobs     []river.InsertManyParams
 }
 
-func (b *batch) add(m outbox.Message, h receipts.Letterhead) error {
+func (b *batch) add(m outbox.Message, routes effects.Routes, h receipts.Letterhead) error {
 	if jobFor, ok := jobRoutes[m.Topic]; ok {
 		args, err := jobFor(m)
 		b.jobs = append(b.jobs, river.InsertManyParams{Args: args})
 		return err
 	}
 
-	if r, ok := routes[m.Topic]; ok && r == nil {
-		return nil
+	if !effects.IsTopic(m.Topic) {
+		return fmt.Errorf("no route for topic %q", m.Topic)
 	}
-	request, err := requestFor(m, h)
-	if errors.Is(err, receipts.ErrNoEmail) {
-		return nil
+	for _, route := range routes.For(m) {
+		s := source{m, route}
+		request, err := s.request(h)
+		if errors.Is(err, receipts.ErrNoEmail) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		b.requests, b.sources = append(b.requests, request), append(b.sources, s)
 	}
-	b.requests, b.sources = append(b.requests, request), append(b.sources, m)
-	return err
+	return nil
 }
 
-// requestFor returns the operation that m calls for. An email gets the letterhead h.
-func requestFor(m outbox.Message, h receipts.Letterhead) (request once.Request, err error) {
-	build, isEmail := emailRoutes[m.Topic]
-	if isEmail {
+// source is a message and one of its routes.
+type source struct {
+	message outbox.Message
+	route   effects.Route
+}
+
+func (s source) isCustomerEmail() bool { return s.route.Kind() == receipts.Kind }
+
+// request returns the operation that s calls for. An email to a customer gets the letterhead h.
+func (s source) request(h receipts.Letterhead) (request once.Request, err error) {
+	m := s.message
+	if s.isCustomerEmail() {
 		if m.Payload, err = h.Stamp(m.Payload); err != nil {
 			return request, err
 		}
-	} else if build = routes[m.Topic]; build == nil {
-		return request, fmt.Errorf("no route for topic %q", m.Topic)
 	}
-	request, err = build(m.Payload)
+	request, err = s.route.Request(m.Payload)
 	// The operation's age counts from the message, because a restore may have erased an earlier dispatch.
 	request.Options = once.Options{RunAt: m.CreatedAt, Source: opstore.SourceRelay, Traceparent: m.Traceparent}
 	return request, err
@@ -100,7 +115,7 @@ func requestFor(m outbox.Message, h receipts.Letterhead) (request once.Request, 
 func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
 	var b batch
 	for _, m := range messages {
-		if err := b.add(m, q.Letterhead); err != nil {
+		if err := b.add(m, q.Routes, q.Letterhead); err != nil {
 			return fmt.Errorf("dispatching %s message %d: %w", m.Topic, m.ID, err)
 		}
 	}
@@ -126,21 +141,21 @@ func (q *Queue) Dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Messa
 func (q *Queue) enqueueBatch(ctx context.Context, tx pgx.Tx, b batch) error {
 	results, err := q.ops.EnqueueManyTx(ctx, tx, b.requests...)
 	for i, r := range results {
-		if m := b.sources[i]; errors.Is(r.Err, once.ErrFingerprint) && emailRoutes[m.Topic] != nil {
-			r.Err = q.enqueueDuplicate(ctx, tx, m, r.Key)
+		if s := b.sources[i]; errors.Is(r.Err, once.ErrFingerprint) && s.isCustomerEmail() {
+			r.Err = q.enqueueDuplicate(ctx, tx, s, r.Key)
 		}
 		err = errors.Join(err, r.Err)
 	}
 	return err
 }
 
-// enqueueDuplicate enqueues m's email with the letterhead that its operation has. Any other difference is refused.
-func (q *Queue) enqueueDuplicate(ctx context.Context, tx pgx.Tx, m outbox.Message, key once.Key) error {
+// enqueueDuplicate enqueues s's email with the letterhead that its operation has. Any other difference is refused.
+func (q *Queue) enqueueDuplicate(ctx context.Context, tx pgx.Tx, s source, key once.Key) error {
 	op, err := onceadmin.NewQueries(tx).Get(ctx, key)
 	if err != nil {
 		return err
 	}
-	request, err := requestFor(m, receipts.LetterheadOf(op))
+	request, err := s.request(receipts.LetterheadOf(op))
 	if err != nil {
 		return err
 	}

@@ -3,12 +3,14 @@ package jobs
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
+	"fmt"
 
 	"github.com/riverqueue/river"
 
 	"once"
 	"once/onceriver"
-	"shop/internal/orders"
+	"shop/internal/effects"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/reconcile"
@@ -17,11 +19,9 @@ import (
 	"shop/internal/webhooks"
 )
 
-// Separate queues prevent head-of-line blocking: a slow mail server or merchant cannot delay payments.
 const (
-	queuePayments    = river.QueueDefault
-	queueEmail       = "email"
-	queueWebhooks    = "webhooks"
+	queuePayments    = string(effects.QueuePayments)
+	queueEmail       = string(effects.QueueEmail)
 	queueMaintenance = "maintenance"
 )
 
@@ -35,13 +35,6 @@ type Services struct {
 	Webhooks   *webhooks.Service
 }
 
-// queues lists the operation kinds that do not run on queuePayments.
-var queues = map[string]string{
-	receipts.Kind:         queueEmail,
-	webhooks.NoticeKind:   queueEmail,
-	webhooks.DeliveryKind: queueWebhooks,
-}
-
 func (s Services) register(client *once.Client) {
 	s.Payments.Register(client)
 	s.Events.Register(client)
@@ -49,40 +42,26 @@ func (s Services) register(client *once.Client) {
 	s.Webhooks.Register(client)
 }
 
-// A route returns the operation that a message's payload calls for.
-type route func(payload []byte) (once.Request, error)
-
-// routes, emailRoutes and jobRoutes list every outbox topic. The relay parks a message with any other topic.
-var routes = map[outbox.Topic]route{
-	orders.TopicPlaced:     payments.ChargeRequestFor,
-	webhooks.TopicDisabled: webhooks.NoticeRequestFor,
-
-	// These need no operation of their own. See webhooks.Types for those that become merchant events.
-	orders.TopicPaymentFailed:    nil,
-	orders.TopicNeedsReview:      nil,
-	orders.TopicExpired:          nil,
-	payments.TopicChargeFailed:   nil,
-	payments.TopicCaptured:       nil,
-	payments.TopicCaptureFailed:  nil,
-	payments.TopicVoided:         nil,
-	payments.TopicVoidFailed:     nil,
-	payments.TopicDisputeOpened:  nil,
-	payments.TopicDisputeUpdated: nil,
-	payments.TopicDisputeClosed:  nil,
+// checkHandlers returns an error that names each route whose operations client could not run.
+func checkHandlers(client *once.Client, routes effects.Routes) (err error) {
+	for _, r := range routes.All() {
+		if !hasHandler(client, r.Kind()) {
+			err = errors.Join(err, fmt.Errorf("%s has no handler; register one in internal/app/effects.go", r))
+		}
+	}
+	return err
 }
 
-// emailRoutes lists the topics that call for an email to a customer.
-var emailRoutes = map[outbox.Topic]route{
-	orders.TopicPaid:           receipts.PaymentRequestFor,
-	orders.TopicAuthorized:     receipts.ConfirmationRequestFor,
-	orders.TopicCanceled:       receipts.CancellationRequestFor,
-	orders.TopicShipped:        receipts.ShipmentRequestFor,
-	payments.TopicCharged:      receipts.ChargeRequestFor,
-	payments.TopicRefunded:     receipts.RefundRequestFor,
-	payments.TopicRefundFailed: receipts.FailureRequestFor,
+// hasHandler relies on once.Kind.Handle, which panics if the kind already has a handler. If hasHandler reports false,
+// it has registered an unusable handler, and client must be discarded.
+func hasHandler(client *once.Client, kind string) (found bool) {
+	defer func() { found = recover() != nil }()
+	once.NewKind[any, any](kind, nil).Handle(client, nil)
+	return false
 }
 
-// jobRoutes lists the topics that call for a job but no new operation.
+// jobRoutes lists the topics that call for a job but no new operation. Package effects has all other topics, and
+// the relay parks a message whose topic is in neither list.
 var jobRoutes = map[outbox.Topic]func(outbox.Message) (river.JobArgs, error){
 	payments.TopicCheck:             checkOperation,
 	payments.TopicSyncIntent:        syncFromStripe,

@@ -15,6 +15,7 @@ import (
 
 	"once/onceriver"
 	"once/oncestripe"
+	"shop/internal/effects"
 	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/platform/backoff"
@@ -68,9 +69,13 @@ type Worker struct {
 }
 
 // NewWorker returns a Worker for every type of job. It registers the services' handlers, so call it once per Queue.
+// It returns an error if one of q.Routes then lacks a handler.
 func NewWorker(ctx context.Context, q *Queue, services Services, config Config) (*Worker, error) {
 	w := &Worker{queue: q, services: services, config: config.withDefaults()}
 	services.register(q.ops)
+	if err := checkHandlers(q.ops, q.Routes); err != nil {
+		return nil, err
+	}
 	if !config.DisablePeriodic {
 		if err := services.Reconciler.FetchInBackground(ctx, q.ops); err != nil {
 			return nil, err
@@ -85,14 +90,9 @@ func NewWorker(ctx context.Context, q *Queue, services Services, config Config) 
 	timeout := q.ops.Config().Timeout // for sync jobs; the others have their own
 	var err error
 	w.client, err = river.NewClient(riverpgxv5.New(cmp.Or(config.SessionPool, q.pool)), &river.Config{
-		Logger:  q.log,
-		Workers: workers,
-		Queues: map[string]river.QueueConfig{
-			queuePayments:    {MaxWorkers: w.config.Workers, FetchPollInterval: time.Second},
-			queueEmail:       {MaxWorkers: emailWorkers},
-			queueWebhooks:    {MaxWorkers: 16},
-			queueMaintenance: {MaxWorkers: 4},
-		},
+		Logger:            q.log,
+		Workers:           workers,
+		Queues:            w.queues(),
 		FetchCooldown:     fetchCooldown,
 		FetchPollInterval: 2 * time.Second, // a fallback: inserts notify the workers
 		JobTimeout:        timeout,
@@ -107,6 +107,18 @@ func NewWorker(ctx context.Context, q *Queue, services Services, config Config) 
 		return nil, fmt.Errorf("creating the worker: %w", err)
 	}
 	return w, nil
+}
+
+// queues returns the queues that the worker polls, which include that of every kind.
+func (w *Worker) queues() map[string]river.QueueConfig {
+	queues := map[string]river.QueueConfig{}
+	for _, name := range effects.Queues() {
+		queues[name] = river.QueueConfig{MaxWorkers: 16}
+	}
+	queues[queuePayments] = river.QueueConfig{MaxWorkers: w.config.Workers, FetchPollInterval: time.Second}
+	queues[queueEmail] = river.QueueConfig{MaxWorkers: emailWorkers}
+	queues[queueMaintenance] = river.QueueConfig{MaxWorkers: 4}
+	return queues
 }
 
 // Run works until ctx is done, and then shuts down gracefully. It returns an error only if it cannot start.
@@ -139,7 +151,7 @@ type operationWorker struct {
 }
 
 func (o operationWorker) Work(ctx context.Context, job *river.Job[onceriver.Args]) error {
-	if queues[job.Args.OpKind] != queueEmail { // emails append no messages
+	if effects.KindNamed(job.Args.OpKind).Queue != effects.QueueEmail { // emails append no messages
 		defer o.wake()
 	}
 	return o.Worker.Work(ctx, job)

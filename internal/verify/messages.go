@@ -9,12 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"once"
-	"shop/internal/orders"
 	"shop/internal/outbox"
-	"shop/internal/payments"
 	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
-	"shop/internal/webhooks"
 )
 
 var messagesCheck = check{
@@ -99,7 +96,7 @@ const unsyncedDisputes = `
 func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 	for after := int64(0); ; {
 		rows, _ := s.tx.Query(ctx, `
-			SELECT id, topic, payload
+			SELECT id, topic, payload, created_at
 			FROM outbox_messages
 			WHERE id > $1 AND dispatched_at >= $2
 			ORDER BY id
@@ -109,54 +106,69 @@ func (s *snapshot) checkDispatched(ctx context.Context, r *Result) error {
 			return err
 		}
 
-		keys := make([]once.Key, len(messages))
-		for i, m := range messages {
-			if keys[i], err = expectedOperation(m); err != nil {
-				r.addViolation(Violation{fmt.Sprint("message ", m.ID), err.Error()})
-			}
-		}
-		exists, err := opstore.NewQueries(s.tx).Existing(ctx, keys)
-		if err != nil {
+		if err := s.checkOperations(ctx, r, messages); err != nil {
 			return err
 		}
-		for i, m := range messages {
-			if keys[i] != "" && !exists[keys[i]] {
-				detail := fmt.Sprintf("%s was dispatched, but operation %s does not exist", m.Topic, keys[i])
-				r.addViolation(Violation{fmt.Sprint("message ", m.ID), detail})
-			}
-			after = m.ID
-		}
+		after = messages[len(messages)-1].ID
 	}
 }
 
-// routes is deliberately separate from the dispatcher's table, so that a missing route is detected.
-var routes = map[outbox.Topic]func(payload []byte) (once.Request, error){
-	orders.TopicPlaced:         payments.ChargeRequestFor,
-	orders.TopicPaid:           receipts.PaymentRequestFor,
-	orders.TopicAuthorized:     receipts.ConfirmationRequestFor,
-	orders.TopicCanceled:       receipts.CancellationRequestFor,
-	orders.TopicShipped:        receipts.ShipmentRequestFor,
-	payments.TopicCharged:      receipts.ChargeRequestFor,
-	payments.TopicRefunded:     receipts.RefundRequestFor,
-	payments.TopicRefundFailed: receipts.FailureRequestFor,
-	webhooks.TopicDisabled:     webhooks.NoticeRequestFor,
+func (s *snapshot) checkOperations(ctx context.Context, r *Result, messages []outbox.Message) error {
+	var keys []once.Key
+	var ifMissing []Violation // for each key
+	for _, m := range messages {
+		subject := fmt.Sprint("message ", m.ID)
+		expected, err := s.expectedOperations(m)
+		if err != nil {
+			r.addViolation(Violation{subject, err.Error()})
+		}
+		for _, op := range expected {
+			detail := fmt.Sprintf("%s was dispatched, but operation %s does not exist", m.Topic, op.Key)
+			if op.kind != "" {
+				detail += fmt.Sprintf("; republish the message to enqueue its %s", op.kind)
+			}
+			keys, ifMissing = append(keys, op.Key), append(ifMissing, Violation{subject, detail})
+		}
+	}
+	exists, err := opstore.NewQueries(s.tx).Existing(ctx, keys)
+	if err != nil {
+		return err
+	}
+	for i, key := range keys {
+		if !exists[key] {
+			r.addViolation(ifMissing[i])
+		}
+	}
+	return nil
 }
 
-// expectedOperation returns the key of the operation that m requires, or "" if there is none.
-func expectedOperation(m outbox.Message) (once.Key, error) {
-	if requestFor, ok := routes[m.Topic]; ok {
-		request, err := requestFor(m.Payload)
+type expectedOperation struct {
+	Key  once.Key `json:"op_key"`
+	kind string   // set if a route enqueues it
+}
+
+// expectedOperations returns the operation that m's payload names, if any, and that of each of its routes.
+func (s *snapshot) expectedOperations(m outbox.Message) (expected []expectedOperation, _ error) {
+	var named expectedOperation
+	if err := json.Unmarshal(m.Payload, &named); err != nil {
+		return nil, err
+	}
+	if named.Key != "" {
+		expected = append(expected, named)
+	}
+	for _, route := range s.Routes.For(m) {
+		request, err := route.Request(m.Payload)
 		if errors.Is(err, receipts.ErrNoEmail) {
-			return "", nil
+			continue
 		}
 		if err != nil {
-			return "", err
+			return expected, err
 		}
-		return request.Key()
+		key, err := request.Key()
+		if err != nil {
+			return expected, err
+		}
+		expected = append(expected, expectedOperation{key, route.Kind()})
 	}
-	var payload struct {
-		OpKey once.Key `json:"op_key"`
-	}
-	err := json.Unmarshal(m.Payload, &payload)
-	return payload.OpKey, err
+	return expected, nil
 }

@@ -15,6 +15,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
+	"shop/internal/effects"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
 )
@@ -37,8 +38,9 @@ type Provider interface {
 type Sources struct {
 	Pool      *pgxpool.Pool // must not lead to a transaction pooler, because Run uses temporary tables
 	Provider  Provider
-	Simulator Simulator // optional
-	InboxURL  string    // origin of the mail simulator; optional
+	Routes    effects.Routes // the same as the relay's
+	Simulator Simulator      // optional
+	InboxURL  string         // origin of the mail simulator; optional
 	// Since limits the check to records created or changed from then on. The zero time checks everything.
 	Since time.Time
 	// Strict reports a second copy of an email with the same Message-ID as a violation. By default it is a note,

@@ -1,0 +1,119 @@
+package effects
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"once"
+	"shop/internal/orders"
+	"shop/internal/outbox"
+	"shop/internal/payments"
+	"shop/internal/receipts"
+	"shop/internal/webhooks"
+)
+
+// builtIn has the shop's own routes. Add yours in internal/app/effects.go, where they get a Since.
+var builtIn = []Route{
+	always(orders.TopicPlaced, payments.ChargeKind, payments.ChargeRequestFor),
+	always(orders.TopicPaid, receipts.Kind, receipts.PaymentRequestFor),
+	always(orders.TopicAuthorized, receipts.Kind, receipts.ConfirmationRequestFor),
+	always(orders.TopicCanceled, receipts.Kind, receipts.CancellationRequestFor),
+	always(orders.TopicShipped, receipts.Kind, receipts.ShipmentRequestFor),
+	always(payments.TopicCharged, receipts.Kind, receipts.ChargeRequestFor),
+	always(payments.TopicRefunded, receipts.Kind, receipts.RefundRequestFor),
+	always(payments.TopicRefundFailed, receipts.Kind, receipts.FailureRequestFor),
+	always(webhooks.TopicDisabled, webhooks.NoticeKind, webhooks.NoticeRequestFor),
+}
+
+// topics lists the topics that can have routes. See webhooks.Types for those that also become merchant events.
+var topics = []outbox.Topic{
+	orders.TopicPlaced, orders.TopicAuthorized, orders.TopicPaid, orders.TopicShipped,
+	orders.TopicPaymentFailed, orders.TopicNeedsReview, orders.TopicExpired, orders.TopicCanceled,
+	payments.TopicCharged, payments.TopicChargeFailed,
+	payments.TopicCaptured, payments.TopicCaptureFailed, payments.TopicVoided, payments.TopicVoidFailed,
+	payments.TopicRefunded, payments.TopicRefundFailed,
+	payments.TopicDisputeOpened, payments.TopicDisputeUpdated, payments.TopicDisputeClosed,
+	webhooks.TopicDisabled,
+}
+
+// IsTopic reports whether a topic can have routes.
+func IsTopic(topic outbox.Topic) bool { return slices.Contains(topics, topic) }
+
+// A Route turns each message of a topic into an operation. Make one with [NewRoute].
+type Route struct {
+	topic   outbox.Topic
+	kind    string
+	since   time.Time
+	request func(payload []byte) (once.Request, error)
+}
+
+// NewRoute returns a route that enqueues an operation of the given kind for each of a topic's messages. M is the type
+// of the topic's payload.
+//
+// A message's routes commit together, so one that failed would hold back the others, such as a receipt. That is why
+// params only copies IDs from the payload. It must always return the same value for the same payload, and it leaves
+// every decision to the kind's handler.
+//
+// since is a fixed time just after the route's rollout. The route does not apply to earlier messages, even if they are
+// republished. Verification reports each later message that lacks its operation.
+func NewRoute[M, P, R any](topic outbox.Topic, kind once.Kind[P, R], since time.Time, params func(M) P) Route {
+	return Route{topic: topic, kind: kind.Name(), since: since, request: func(payload []byte) (once.Request, error) {
+		var message M
+		if err := json.Unmarshal(payload, &message); err != nil {
+			return once.Request{}, fmt.Errorf("decoding %s for %s: %w", topic, kind.Name(), err)
+		}
+		return kind.Request(params(message), nil), nil
+	}}
+}
+
+// always returns a route that applies to messages of any age.
+func always(topic outbox.Topic, kind string, request func(payload []byte) (once.Request, error)) Route {
+	return Route{topic: topic, kind: kind, request: request}
+}
+
+// Kind returns the name of the kind that r enqueues.
+func (r Route) Kind() string { return r.kind }
+
+// Request returns the operation for a message's payload. It returns receipts.ErrNoEmail if none is needed.
+func (r Route) Request(payload []byte) (once.Request, error) { return r.request(payload) }
+
+// String names the route in errors.
+func (r Route) String() string { return fmt.Sprintf("the route from %q to %q", r.topic, r.kind) }
+
+// Routes is the list of routes that both the relay and verification read. The zero value has the built-in routes.
+type Routes struct{ added []Route }
+
+// NewRoutes returns the built-in routes together with the added ones. Its error names each route that is repeated, or
+// has an unknown topic, an undeclared kind or no Since.
+func NewRoutes(added ...Route) (Routes, error) {
+	routes := Routes{added}
+	all := routes.All()
+	var errs []error
+	for i, r := range all {
+		refuse := func(problem string) { errs = append(errs, fmt.Errorf("%s %s", r, problem)) }
+		if !IsTopic(r.topic) {
+			refuse("has an unknown topic; internal/effects/routes.go lists the topics")
+		}
+		if KindNamed(r.kind).Name == "" {
+			refuse("has a kind that is not declared; add it to internal/effects/kinds.go")
+		}
+		if i >= len(builtIn) && r.since.IsZero() {
+			refuse("has no Since; give it a fixed time just after its rollout")
+		}
+		if slices.ContainsFunc(all[:i], func(o Route) bool { return o.topic == r.topic && o.kind == r.kind }) {
+			refuse("is listed twice")
+		}
+	}
+	return routes, errors.Join(errs...)
+}
+
+// All returns every route, the built-in ones first.
+func (rs Routes) All() []Route { return slices.Concat(builtIn, rs.added) }
+
+// For returns the routes that apply to a message, by its Topic and CreatedAt.
+func (rs Routes) For(m outbox.Message) []Route {
+	return slices.DeleteFunc(rs.All(), func(r Route) bool { return r.topic != m.Topic || m.CreatedAt.Before(r.since) })
+}
