@@ -33,7 +33,7 @@ const (
 	Retry         Name = "retry"             // run an operation again; if it is done, replay its result
 	CheckStatus   Name = "check_status"      // retry an operation to fetch its outcome from Stripe
 	ReleaseLease  Name = "release_lease"     // retry an operation whose lease has expired
-	Abandon       Name = "abandon"           // stop an operation; for a payment, a worker first asks Stripe
+	Abandon       Name = "abandon"           // stop an operation; by default, a worker first asks the provider
 	MarkDelivered Name = "mark_as_delivered" // finish an unconfirmed email as succeeded, without sending it
 	Ship          Name = "ship"              // capture an order's payment if necessary, and mark it shipped
 	Capture       Name = "capture"

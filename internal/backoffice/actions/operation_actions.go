@@ -84,14 +84,15 @@ func resume(ctx context.Context, c change) (once.Key, error) {
 	return "", onceadmin.NewCommands(c.tx).Resume(ctx, c.target.Operation)
 }
 
-// abandon leaves a payment operation to a worker, which asks Stripe. Any other is resolved at once.
+// abandon leaves the operation to a worker, which finds out whether its effect has happened. If the kind has
+// AbandonAtOnce, the operation is resolved instead.
 var abandon = definition{
 	name: Abandon,
 	applies: func(t target) bool {
 		return t.State == once.Stuck || t.State != once.Done && t.Kind != payments.ShipmentKind
 	},
 	describe: func(t target) Action {
-		if t.movesMoney() {
+		if !t.abandonsAtOnce() {
 			return t.describeCancellation()
 		}
 		a := Action{
@@ -108,7 +109,7 @@ var abandon = definition{
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		op := c.target.Operation
-		if c.target.movesMoney() {
+		if !c.target.abandonsAtOnce() {
 			return "", c.admin.Abandon(ctx, op, c.consent())
 		}
 		err := c.admin.Resolve(ctx, op, onceadmin.Resolution{Outcome: c.Outcome, Note: payments.AbandonedMessage})
@@ -131,10 +132,17 @@ func (t target) describeCancellation() Action {
 	if t.charge.Attempt > 0 {
 		consequence = "the customer can try another card."
 	}
-	a := Action{Irreversible: true, Description: request + " If Stripe has already executed it, the worker " +
-		"records it as succeeded. Otherwise it is canceled, and " + consequence}
+	ending := "If the worker finds that it has taken effect, it succeeds. If no request can still take effect, it is " +
+		"canceled. Otherwise, canceling it takes your consent."
+	risk := "If an earlier request takes effect after all, the operation stays canceled. "
+	if t.movesMoney() {
+		ending = "If Stripe has already executed it, the worker records it as succeeded. Otherwise it is canceled, " +
+			"and " + consequence
+		risk = "If an earlier request takes effect later, money moves for a canceled operation. "
+	}
+	a := Action{Irreversible: true, Description: request + " " + ending}
 	if t.commands.Abandon.AcceptsConsent {
-		a.Warning = "If an earlier request takes effect later, money moves for a canceled operation. " + t.whatToCheck()
+		a.Warning = risk + t.whatToCheck()
 	}
 	return under(t.commands.Abandon, a)
 }

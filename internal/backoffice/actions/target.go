@@ -115,6 +115,8 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 
 func (t target) movesMoney() bool { return effects.KindNamed(t.Kind).MovesMoney }
 
+func (t target) abandonsAtOnce() bool { return effects.KindNamed(t.Kind).AbandonAtOnce }
+
 func (t target) isMessage() bool { return effects.KindNamed(t.Kind).IsMessage() }
 
 func (t target) inProgress() bool { return t.State != once.Done && t.State != once.Stuck }
