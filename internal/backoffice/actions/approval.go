@@ -310,6 +310,11 @@ func checkNoRequestPending(ctx context.Context, db postgres.DB, intentID string,
 	if len(pending) == 0 {
 		return err
 	}
-	return conflict("%s has requested “%s” for this payment. Approve or reject that request first.",
-		pending[0].RequestedName, pending[0].Action.Label())
+	return conflict("%s", pending[0].decideFirst())
+}
+
+// decideFirst explains that a blocks another action on its payment.
+func (a Approval) decideFirst() string {
+	return fmt.Sprintf("%s has requested “%s” for this payment. Approve or reject that request first.",
+		a.RequestedName, a.Action.Label())
 }

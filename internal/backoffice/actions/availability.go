@@ -10,7 +10,6 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/backoffice/auth"
-	"shop/internal/payments"
 	"shop/internal/platform/money"
 )
 
@@ -120,8 +119,8 @@ func (s *Service) Describe(ctx context.Context, op once.Operation, name Name, by
 
 // DescribeReturn returns the ReturnPayment action for a PaymentIntent, which need not have an operation.
 func (s *Service) DescribeReturn(ctx context.Context, intentID string, by auth.Actor) (Action, error) {
-	amount, err := payments.OpenOrphan(ctx, s.config.Pool, intentID)
-	return s.restrict(returnPayment.on(orphanTarget(intentID, amount)), by), err
+	t, err := loadOrphanTarget(ctx, s.config.Pool, intentID)
+	return s.restrict(returnPayment.on(t), by), err
 }
 
 // restrict adds the role check and dual approval to a.

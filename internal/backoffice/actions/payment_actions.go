@@ -94,6 +94,8 @@ var refund = definition{
 			return unavailable("Nothing has been captured.")
 		case available.Amount == 0:
 			return unavailable("The payment is fully refunded, including pending refunds.")
+		case t.settling != "":
+			return unavailable("%s", t.settling)
 		case available.Amount <= t.awaitingApproval:
 			return unavailable("A refund of the remaining %s is awaiting approval.", available)
 		}
@@ -127,6 +129,9 @@ var returnPayment = definition{
 	name:    ReturnPayment,
 	applies: func(t target) bool { return t.orphan.Amount > 0 },
 	describe: func(t target) Action {
+		if t.settling != "" {
+			return unavailable("%s", t.settling)
+		}
 		return Action{
 			Amount: t.orphan, Irreversible: true,
 			Description: fmt.Sprintf("Refunds or voids %s (%s), which has no order.", t.SubjectID, t.orphan),

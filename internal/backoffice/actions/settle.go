@@ -198,6 +198,20 @@ func (a Approval) SettlementEffect() string {
 		repaid, a.Settlement.PaymentIntent)
 }
 
+// pendingSettlement returns why a PaymentIntent must not be refunded or returned, or "". A request to settle it says
+// that the customer already has the money or the goods. That remains so after the request has expired.
+func pendingSettlement(ctx context.Context, db postgres.DB, intentID string) (string, error) {
+	pending, err := queryAll[Approval](ctx, db, "the pending settlements of "+intentID, `
+		SELECT action, requested_name
+		FROM approval_requests
+		WHERE state = 'pending' AND action = $1 AND settlement ->> 'payment_intent' = $2
+		LIMIT 1`, MarkSettled, intentID)
+	if len(pending) == 0 {
+		return "", err
+	}
+	return pending[0].decideFirst(), nil
+}
+
 // conflictMessage returns the message of a Conflict error. It returns any other error unchanged.
 func conflictMessage(err error) (string, error) {
 	if e, ok := errors.AsType[*apperr.Error](err); ok && e.Kind == apperr.Conflict {

@@ -34,6 +34,7 @@ type target struct {
 	awaitingApproval int64             // requested refunds of payment, in minor units
 	owed             int64             // failed refunds of payment, in minor units
 	orphan           money.Money       // the payment that an event is about, if it has no order
+	settling         string            // the result of pendingSettlement for payment or orphan
 }
 
 // newTarget builds a target without querying the database, which is sufficient for Retry.
@@ -45,16 +46,19 @@ func newTarget(op once.Operation, now time.Time) target {
 	}
 }
 
-func orphanTarget(intentID string, amount money.Money) target {
-	subject := once.Operation{SubjectType: payments.SubjectPaymentIntent, SubjectID: intentID}
-	return target{Operation: subject, orphan: amount}
+func loadOrphanTarget(ctx context.Context, db postgres.DB, intentID string) (t target, err error) {
+	t.SubjectType, t.SubjectID = payments.SubjectPaymentIntent, intentID
+	err = t.loadOrphan(ctx, db)
+	return t, err
 }
 
 // lockTarget keeps workers and other operators from changing the request's target until tx ends.
 func lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
 	if r.Name == ReturnPayment {
-		amount, err := payments.LockOrphan(ctx, tx, r.PaymentIntent)
-		return orphanTarget(r.PaymentIntent, amount), err
+		if _, err := payments.LockOrphan(ctx, tx, r.PaymentIntent); err != nil {
+			return target{}, err
+		}
+		return loadOrphanTarget(ctx, tx, r.PaymentIntent)
 	}
 	op, err := opstore.Lock(ctx, tx, r.Key)
 	if errors.Is(err, once.ErrNotFound) {
@@ -74,7 +78,7 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 	t := newTarget(op, now)
 	switch {
 	case op.Kind == payments.EventKind:
-		t.orphan, err = payments.OpenOrphan(ctx, db, op.SubjectID)
+		err = t.loadOrphan(ctx, db)
 	case op.Kind == payments.ChargeKind && op.Succeeded():
 		err = t.loadPayment(ctx, db)
 	case op.Kind == payments.ChargeKind:
@@ -85,12 +89,24 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 	return t, err
 }
 
+// loadOrphan reads the open orphan that is t's subject, if there is one.
+func (t *target) loadOrphan(ctx context.Context, db postgres.DB) (err error) {
+	if t.orphan, err = payments.OpenOrphan(ctx, db, t.SubjectID); err != nil || t.orphan.Amount == 0 {
+		return err
+	}
+	t.settling, err = pendingSettlement(ctx, db, t.SubjectID)
+	return err
+}
+
 // loadPayment reads the payment of a successful charge and, if the charge can ship, its order.
 func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	if t.payment, _, err = payments.PaymentByKey(ctx, db, t.Key); err != nil {
 		return err
 	}
 	if t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, t.Key); err != nil {
+		return err
+	}
+	if t.settling, err = pendingSettlement(ctx, db, t.payment.ProviderRef); err != nil {
 		return err
 	}
 	debts, err := payments.Debts(ctx, db, payments.ExceptionFilter{OrderID: t.payment.OrderID, Limit: maxPerOrder})

@@ -124,6 +124,27 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 	require.Len(t, f.Debts(), 1)
 }
 
+func TestSettleRequest_HoldsOffRefundAndReturnUntilItIsDecided(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada := f.newUser("ada", auth.Operator)
+	f.owed(1100)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), f.PayInStripe("amount=1100")))
+
+	for list, action := range map[string]actions.Name{"owed": actions.Refund, "orphans": actions.ReturnPayment} {
+		page := "/admin/payments/" + list
+		path := ada.get(page).href("a[href$='/" + string(action) + "']")
+		request := ada.post(ada.openForm(page, settleLink, "amount", "11.00")).redirect()
+		ada.get(path).want(200, "ada has requested “Mark as settled”")
+
+		f.Exec(`UPDATE approval_requests SET requested_at = requested_at - interval '2 days'`)
+		form := newForm("amount", "1.00")
+		ada.post(path, form).want(409, "ada has requested “Mark as settled”")
+		ada.post(request, reject).want(303)
+		ada.post(path, form).want(303)
+	}
+}
+
 func TestOrderPage_SettlesDuplicates(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithoutApproval(t)
