@@ -109,6 +109,9 @@ BEGIN
         FROM refunds r
         WHERE order_id = p.order_id AND payment_id = p.id
             AND (SELECT outcome FROM once_operations WHERE op_key = r.op_key) IS DISTINCT FROM 'canceled' -- abandoned
+            -- Nobody promised a duplicate, so it is not owed if it fails.
+            AND (state <> 'failed'
+                OR (SELECT expected FROM payment_reviews WHERE provider_ref = r.provider_ref) IS DISTINCT FROM 0)
         UNION ALL
         -- Exchange rates can make a full chargeback up to 5% smaller than the payment.
         SELECT 0, amount, CASE WHEN amount >= p.amount - p.amount / 20 THEN p.amount ELSE amount END, closed_at,

@@ -2,6 +2,8 @@ package payments_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"testing"
@@ -127,4 +129,24 @@ func TestDebt_EndsWithAChargeback(t *testing.T) {
 	require.Empty(t, f.Debts())
 	syncDisputeAs(f, intent, "won")
 	require.EqualValues(t, 1000, owedOn(f, intent))
+}
+
+func TestDebt_ExcludesADuplicateRefund(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, charge := f.Place(closedCard)
+	intent := f.Succeed(charge).ProviderRef
+	refund := f.Succeed(f.RequestRefund(order, "rfd_1", 500))
+	original, _, err := f.Gateway.RetrieveRefund(t.Context(), refund.ProviderRef)
+	require.NoError(t, err)
+	duplicate := url.Values{"payment_intent": {intent}, "amount": {"500"}}
+	for name, value := range original.Metadata {
+		duplicate.Set("metadata["+name+"]", value)
+	}
+	f.API(http.MethodPost, "/v1/refunds", duplicate, nil)
+	f.Notify("refund.created", intent)
+
+	f.Advance(time.Hour)
+	f.Notify("refund.updated", intent)
+	require.EqualValues(t, 500, owedOn(f, intent))
 }
