@@ -219,10 +219,14 @@ func failCharge(ctx context.Context, tx pgx.Tx, op *once.Op, r ChargeResult, cau
 	if f, ok := errors.AsType[*oncestripe.Failure](cause); ok {
 		code = f.Code
 	}
-	// r.PaymentIntent can be an earlier attempt's, which this one has only read.
+	// r.PaymentIntent can be an earlier attempt's, which this one has only read. Even op.ProviderRef is an earlier
+	// attempt's if both have found the same settled orphan, and only one charge can have it.
 	err := tx.QueryRow(ctx, `
 		UPDATE charges
-		SET state = $2, failure_code = nullif($3, ''), provider_ref = nullif($4, ''), adopted = $5,
+		SET state = $2, failure_code = nullif($3, ''), adopted = $5,
+			provider_ref = CASE
+				WHEN NOT EXISTS (SELECT FROM charges WHERE provider_ref = $4 AND op_key <> $1) THEN nullif($4, '')
+			END,
 			next_generation = $6, finalized_at = clock_timestamp()
 		WHERE op_key = $1 AND state = 'requested'
 		RETURNING op_key`,

@@ -112,3 +112,24 @@ func TestSettle_OrphanIsNeverReopenedReturnedOrAdopted(t *testing.T) {
 	require.NoError(t, f.Service.SyncIntent(t.Context(), authorized))
 	requireNotSettled(f, authorized, 0, "only authorized")
 }
+
+func TestSettle_EndsAnAttemptThatAnOlderVersionAccepted(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	intent := losePaidOrder(f)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	settle(f, intent, 0)
+	order, first := placeLostOrder(f)
+	f.Run(first)
+
+	f.Exec(`UPDATE settlements SET provider_ref = 'hidden'`) // 0.5.0 does not read settlements
+	second := f.RequestRetry(f.Order(order), 1, pt.Visa)
+	f.Exec(`UPDATE settlements SET provider_ref = $1`, intent)
+
+	op := f.Run(second)
+	require.Equal(t, once.Canceled, op.Outcome, op.Error)
+	f.RunSyncs()
+	require.Equal(t, []int64{3600}, f.Charged())
+	require.Zero(t, f.Exceptions())
+	f.RequireInvariants()
+}

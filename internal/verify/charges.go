@@ -186,7 +186,10 @@ const inconsistentCharges = `
 	FROM charges c
 	JOIN operations op USING (op_key),
 		concat_ws(' ', c.order_id, c.order_public_id, c.purpose, c.sequence, c.attempt, c.amount, c.currency,
-			c.capture_method, c.state, c.provider_ref, c.adopted, c.next_generation) recorded,
+			c.capture_method, c.state,
+			-- If two attempts have found the same settled orphan, only the first one records it.
+			coalesce(c.provider_ref, CASE c.failure_code WHEN 'payment_settled' THEN op.provider_ref END),
+			c.adopted, c.next_generation) recorded,
 		concat_ws(' ', op.subject_id, op.params ->> 'order_public_id', coalesce(op.params ->> 'purpose', 'order'),
 			coalesce(op.params ->> 'sequence', '0'), coalesce(op.params ->> 'attempt', '0'), op.params ->> 'amount',
 			op.params ->> 'currency', coalesce(op.params ->> 'capture_method', 'automatic'),
