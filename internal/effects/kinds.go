@@ -55,6 +55,10 @@ type Kind struct {
 // IsMessage reports whether the kind sends an email or a webhook, whose delivery cannot be looked up.
 func (k Kind) IsMessage() bool { return k.Provider == Mail || k.Provider == Endpoint }
 
+// IsGeneric reports whether operators get the library's own commands for the kind: Retry, Abandon and Resolve. That is
+// the default, even for a kind that is not declared.
+func (k Kind) IsGeneric() bool { return !k.MovesMoney && !k.AbandonAtOnce }
+
 var kinds = []Kind{
 	{Name: payments.ChargeKind, Provider: Stripe, Queue: QueuePayments, MovesMoney: true},
 	{Name: payments.RefundKind, Provider: Stripe, Queue: QueuePayments, MovesMoney: true},

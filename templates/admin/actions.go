@@ -52,6 +52,7 @@ var actionTitles = map[string]string{
 	"release_lease":            "Lease released",
 	"republish":                "Republish requested",
 	"resend_receipt":           "Receipt resend requested",
+	"resolve":                  "Operation resolved",
 	"retry":                    "Retry requested",
 	"retry_all":                "Retry requested for a group",
 	"return_payment":           "Payment return requested",
@@ -90,6 +91,7 @@ type ActionForm struct {
 	MaxAmount         money.Money
 	Outcomes          []string // options, if the action takes an outcome
 	Outcome           string   // selected option
+	Result            bool     // asks for the result of a success
 	Tracking          bool     // asks for a carrier and a tracking number
 	Recipient         bool     // asks for a corrected email address
 	Settles           bool     // asks for a note, and how much of MaxAmount was repaid
@@ -123,6 +125,7 @@ type ActionView struct {
 
 	Carrier, TrackingNumber string
 	Recipient               string
+	Result                  string
 	RequiresReauth          bool
 }
 

@@ -34,6 +34,7 @@ const (
 	CheckStatus   Name = "check_status"      // retry an operation to fetch its outcome from Stripe
 	ReleaseLease  Name = "release_lease"     // retry an operation whose lease has expired
 	Abandon       Name = "abandon"           // stop an operation; by default, a worker first asks the provider
+	Resolve       Name = "resolve"           // record an outcome without running the handler; never for a payment
 	MarkDelivered Name = "mark_as_delivered" // finish an unconfirmed email as succeeded, without sending it
 	Ship          Name = "ship"              // capture an order's payment if necessary, and mark it shipped
 	Capture       Name = "capture"

@@ -62,7 +62,7 @@ type change struct {
 
 // definitions is in display order.
 var definitions = []definition{
-	retry, checkStatus, releaseLease, markDelivered, abandon,
+	retry, checkStatus, releaseLease, markDelivered, resolve, abandon,
 	ship, capture, void, refund, returnPayment, resendReceipt, recheck, redeliver,
 }
 

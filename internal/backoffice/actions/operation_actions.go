@@ -162,7 +162,10 @@ func (t target) nextAttempt(description string) Action {
 
 // whatToCheck tells an operator what to do before giving consent.
 func (t target) whatToCheck() string {
-	if effects.KindNamed(t.Kind).Provider == effects.Stripe {
+	switch kind := effects.KindNamed(t.Kind); {
+	case kind.IsGeneric():
+		return "Check the provider's log. If the effect has happened, use Resolve instead."
+	case kind.Provider == effects.Stripe:
 		return "Check the payment and the request log in Stripe. After a 5xx or no response, ask Stripe support."
 	}
 	return "Check the provider's log."

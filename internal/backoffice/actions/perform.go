@@ -32,7 +32,8 @@ type Request struct {
 	Reason        string
 
 	Amount    int64           // minor units, for Refund and Capture; 0 means all that is available
-	Outcome   once.Outcome    // for Abandon, if Action.Outcomes is set
+	Outcome   once.Outcome    // for Abandon and Resolve, if Action.Outcomes is set
+	Result    string          // for Resolve as succeeded; optional JSON
 	Tracking  orders.Tracking // for Ship
 	Recipient string          // for ResendReceipt; if not empty, it becomes the order's email address
 	Confirmed bool            // the actor acknowledged that the action is irreversible

@@ -99,7 +99,7 @@ func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, ear
 	v.Shell, v.Reason = a.shell(c), formOf(c).Get("reason")
 	v.Action.ActionID, v.Action.Outcome = earlier.Get(tokenField), earlier.Get("outcome")
 	v.Carrier, v.TrackingNumber = earlier.Get("carrier"), earlier.Get("tracking_number")
-	v.Recipient = formOf(c).Get("recipient")
+	v.Recipient, v.Result = formOf(c).Get("recipient"), formOf(c).Get("result")
 	if v.Action.Tracking {
 		v.Reason = cmp.Or(v.Reason, "Order fulfilled")
 	}
@@ -175,7 +175,7 @@ func (a *Admin) performAction(
 
 	form := formOf(c)
 	r.ID, r.Name, r.Actor, r.Reason = form.Get(tokenField), action.Name, actorOf(c), form.Get("reason")
-	r.Outcome, r.Confirmed = once.Outcome(form.Get("outcome")), form.Get("confirm") != ""
+	r.Outcome, r.Result, r.Confirmed = once.Outcome(form.Get("outcome")), form.Get("result"), form.Get("confirm") != ""
 	r.Tracking.Carrier, r.Tracking.Number = form.Get("carrier"), form.Get("tracking_number")
 	r.Recipient, r.Consent = strings.TrimSpace(form.Get("recipient")), form.Get("consent")
 	if action.Partial {
@@ -217,7 +217,8 @@ func actionForm(targetURL string, action actions.Action) views.ActionForm {
 		Description: action.Description, Warning: action.Warning, Unavailable: action.Unavailable,
 		MaxAmount: action.Amount, Irreversible: action.Irreversible, Tracking: action.Name == actions.Ship,
 		RequiresApproval: action.RequiresApproval, ApprovalThreshold: action.ApprovalThreshold,
-		Recipient: action.Name == actions.ResendReceipt, Version: action.Version,
+		Recipient: action.Name == actions.ResendReceipt, Result: action.Name == actions.Resolve,
+		Version: action.Version,
 		Consent: action.Consent, NeedsConsent: action.NeedsConsent, ConsentStatement: actions.ConsentStatement,
 	}
 	// Marking an email as delivered cannot be undone either, but it only records what has already happened.

@@ -163,6 +163,8 @@ func nextStepText(e audit.Entry) string {
 		return "Whatever is still unresolved is on the overview again. Nothing was sent to Stripe."
 	case name == actions.MarkDelivered:
 		return "The email is recorded as sent. Nothing was sent again."
+	case name == actions.Resolve:
+		return "The outcome is recorded. Nothing was sent, and the handler's own changes were not made."
 	case name == actions.Abandon && e.After["state"] == string(once.Done):
 		return "The operation has ended and will not be retried."
 	case name == actions.Abandon:

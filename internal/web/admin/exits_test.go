@@ -115,8 +115,9 @@ var (
 		{"invalid_params", "notice", undecodable(webhooks.NoticeKind), "Abandon", once.Failed, nil, nil},
 		{"transaction_ended", "request", committedEarly, "Abandon", once.Failed, nil, nil},
 		{"key_expired", "sent", step("send"), "Retry", once.Succeeded, nil, nil},
-		{"key_expired", "ended", step("send"), "Abandon", once.Failed, nil, nil},
-		{"invalid_step", "ended", step(""), "Abandon", once.Failed, nil, nil},
+		{"key_expired", "found", step("send"), "Resolve", once.Succeeded, nil, nil},
+		{"key_expired", "ended", step("send"), "Abandon", once.Canceled, nil, nil},
+		{"invalid_step", "ended", step(""), "Abandon, Abandon", once.Canceled, nil, nil},
 
 		{"unrouted_event", "stored", unroutedEvent, "Retry", once.Succeeded, paid, nil},
 		{"unrouted_event", "ended", unroutedEvent, "Abandon", once.Failed, paid, nil},

@@ -30,8 +30,8 @@ const tokenField = "action_id"
 // storedFields are the fields that are stored with a submission and compared when its token is reused.
 // Any other field might be a secret.
 var storedFields = []string{
-	"active", "amount", "carrier", "command", "email", "merchant", "name", "outcome", "price", "read_only", "role",
-	"stock", "tracking_number",
+	"active", "amount", "carrier", "command", "email", "merchant", "name", "outcome", "price", "read_only", "result",
+	"role", "stock", "tracking_number",
 }
 
 // parseForm validates the request body, which handlers then read with formOf.
