@@ -58,7 +58,7 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 	}
 
 	add(o.tooLate, "operation", "operations", "could not be abandoned in time",
-		"Stripe had already moved or held the money. Refund or void any payment that is not wanted.",
+		"The effect had already happened. Open each operation to see what you can do about it.",
 		"/admin/operations?abandon=too_late")
 
 	e := o.exceptions
@@ -97,13 +97,16 @@ const adviceRetrying = "Fix the cause. Retries continue automatically."
 
 // stuckAdvice returns the way out for an operation of a kind that is stuck for the given reason.
 func stuckAdvice(kind string, reason once.Reason) string {
+	if effects.KindNamed(kind).IsGeneric() {
+		return genericAdvice(reason)
+	}
 	switch reason {
 	case payments.ReasonServerError, payments.ReasonRefundUnconfirmed:
 		return "Read Stripe's answers under Events, and compare them with Stripe's request log. A 4xx had no effect. " +
 			"After a 5xx or no response, ask Stripe support whether the refund can still be created. If it exists, " +
 			"use Check status. If it never will, abandon it, or retry to send it. Stripe repeats a 500 for 24 hours."
 	case once.ReasonKeyExpired:
-		return "Check at the provider whether it has happened. If it has, abandon it. If not, retry it."
+		return "Check at the provider whether it has happened. Retry it only if it has not."
 	case payments.ReasonUnexpectedStatus:
 		return "Capture or cancel the payment in Stripe, then use Check status."
 	case oncestripe.ReasonCustomerMismatch:
@@ -123,7 +126,7 @@ func stuckAdvice(kind string, reason once.Reason) string {
 				"consent. That records the existing refund, and does not send another."
 		}
 	case once.ReasonTooManyFailures:
-		return "Look in the worker logs for what crashes it. Fix that, then retry or abandon it."
+		return genericAdvice(reason)
 	case once.ReasonAbandoned:
 		return "Fix the cause, then abandon the operation again. If that asks for your consent, an earlier request " +
 			"may still take effect, so check the provider's request log first."
@@ -151,8 +154,33 @@ func stuckAdvice(kind string, reason once.Reason) string {
 	return "Fix the cause and retry the operation, or abandon it."
 }
 
+// genericAdvice is stuckAdvice for a kind of which the dashboard knows only what the library records.
+func genericAdvice(reason once.Reason) string {
+	const orResolve = " To end it without its handler, check at the provider and resolve it."
+	switch reason {
+	case once.ReasonKeyExpired:
+		return "Check at the provider whether it has happened. If it has, resolve it as succeeded. If not, retry or " +
+			"abandon it with your consent."
+	case once.ReasonAbandoned:
+		return "Check at the provider. If nothing has happened or still can, abandon it again with your consent. " +
+			"If any of it has happened, resolve it, or retry it to continue."
+	case once.ReasonStepSkipped:
+		return "Deploy a version whose handler reaches that step again, then retry it." + orResolve
+	case once.ReasonInvalidStep, once.ReasonInvalidParams, once.ReasonInvalidResult:
+		return "Deploy a version that fixes the error, then retry it." + orResolve
+	case once.ReasonTooManyFailures:
+		return "Look in the worker logs for what crashes it. Fix that, then retry or abandon it."
+	case once.ReasonTransactionEnded:
+		return "Check which of the handler's changes were saved, then resolve it."
+	}
+	return "Fix the cause and retry the operation, or abandon it." + orResolve
+}
+
 // tooLateAdvice returns the recommended action for an operation that succeeded although it was being abandoned.
 func tooLateAdvice(kind string) string {
+	if !effects.KindNamed(kind).MovesMoney {
+		return "Do not request it again. If the effect is not wanted, undo it at the provider."
+	}
 	if kind == payments.ChargeKind || kind == payments.CaptureKind {
 		return "Do not request it again. If the payment is not wanted, refund it, or void it if it is only authorized."
 	}
@@ -167,7 +195,7 @@ func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 	}
 	t := views.Task{
 		Title:  kindLabel(g.Kind) + ": " + ui.CountOf(g.Count, "operation is ", "operations are ") + status,
-		Reason: reasonLabel(g.Reason), Cause: brief(g.Cause()), Advice: advice, Since: g.Oldest,
+		Reason: reasonLabel(g.Kind, g.Reason), Cause: brief(g.Cause()), Advice: advice, Since: g.Oldest,
 		URL: operationURL(g.OldestKey),
 	}
 	if g.Count > 1 && slices.Contains(effects.KindNames(), g.Kind) { // the list rejects unknown kinds

@@ -168,8 +168,8 @@ func nextStepText(e audit.Entry) string {
 	case name == actions.Abandon && e.After["state"] == string(once.Done):
 		return "The operation has ended and will not be retried."
 	case name == actions.Abandon:
-		return "The operation is not canceled yet. A worker will check with Stripe, and cancel it unless it is too " +
-			"late. Open the operation to see the result."
+		return "The operation is not canceled yet. A worker will check with the provider, and cancel it unless it " +
+			"is too late. Open the operation to see the result."
 	}
 	return "A worker will process it shortly."
 }

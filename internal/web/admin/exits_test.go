@@ -141,7 +141,8 @@ const day, stored500 = 24 * time.Hour, "error_500_without_effect"
 func TestExits_CoverEveryDeclaredReason(t *testing.T) {
 	declaration := regexp.MustCompile(`\b[Rr]eason\w+ +(?:once\.)?Reason += "(\w+)"|StuckError\{\s*Reason: +"(\w+)"`)
 	var declared []string
-	for _, root := range []string{"../../../once", "../.."} {
+	// An added effect's reasons need no entry, because Resolve ends its operations whatever they are stuck for.
+	for _, root := range []string{"../../../once", "../../payments", "../../receipts", "../../webhooks"} {
 		require.NoError(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err

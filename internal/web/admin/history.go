@@ -133,7 +133,7 @@ func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry
 		}
 	case onceadmin.EventProviderCall:
 		call := decodeOrZero[once.CallInfo](event.Detail)
-		e.Category, e.RefURL, e.Failed = "provider", t.stripeURL(call.RequestID), call.Error != ""
+		e.Category, e.RefURL, e.Failed = "provider", t.providerURL(h.Kind, call.RequestID), call.Error != ""
 		e.Note, e.Facts = call.Name+": "+summarizeCall(h.Kind, call), append(e.Facts, formatLatency(call.DurationMS))
 	case onceadmin.EventCompleted:
 		e.Note, e.Failed = string(detail.Outcome), detail.Outcome != once.Succeeded
@@ -143,7 +143,7 @@ func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry
 	case onceadmin.EventReplayed:
 		e.Category = "replay"
 	case onceadmin.EventWaiting, onceadmin.EventStuck:
-		e.Note = reasonLabel(detail.Reason)
+		e.Note = reasonLabel(h.Kind, detail.Reason)
 	case onceadmin.EventFencedOff:
 		e.Title, e.Note = "Write rejected", fmt.Sprintf("fencing token %d is stale", event.Fence)
 	}
@@ -153,6 +153,15 @@ func (t *timeline) describeEvent(h history, event onceadmin.Event) timelineEntry
 // providerName names the service that operations of a kind call.
 func providerName(kind string) string {
 	return cmp.Or(string(effects.KindNamed(kind).Provider), "Provider")
+}
+
+// providerURL links to an object or request at a kind's provider, or is empty. Another provider's IDs can look like
+// Stripe's.
+func (a *Admin) providerURL(kind, id string) string {
+	if k := effects.KindNamed(kind); k.IsGeneric() && k.Provider != effects.Stripe {
+		return ""
+	}
+	return a.stripeURL(id)
 }
 
 // summarizeCall describes a call's result, such as "Stripe returned 502; outcome unknown".

@@ -8,6 +8,7 @@ import (
 
 	"once"
 	"once/oncestripe"
+	"shop/internal/effects"
 	"shop/internal/payments"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
@@ -20,13 +21,25 @@ func kindLabel(kind string) string { return ui.Label(kind) }
 // operationLabel is kindLabel, except that it says which email an operation sends.
 func operationLabel(op once.Operation) string { return cmp.Or(receipts.Label(op), kindLabel(op.Kind)) }
 
-var reasonTexts = map[once.Reason]struct{ label, explanation string }{
+type reasonText struct{ label, explanation string }
+
+// libraryReasons describes the reasons that an operation of any kind can have.
+var libraryReasons = map[once.Reason]reasonText{
+	once.ReasonOutcomeUnknown: {"Outcome unknown",
+		"The last request may or may not have taken effect. Retries use the same key and parameters."},
+	once.ReasonUnknownParams: {"Unknown parameters",
+		"The parameters have a field that this version lacks. It runs once a worker that knows the field is deployed."},
+	"isolated": {"Waiting its turn",
+		"Its last three attempts crashed or outlasted their lease. Each worker runs such operations one at a time."},
+	once.ReasonInvalidParams: {label: "Invalid parameters"},
+}
+
+// shopReasons describes the reasons of the shop's own kinds.
+var shopReasons = map[once.Reason]reasonText{
 	payments.ReasonRequiresAction: {"Requires authentication",
 		"The customer must complete 3D Secure authentication."},
 	payments.ReasonProcessing:   {"Processing", "Stripe has accepted the request and is still processing it."},
 	payments.ReasonProviderBusy: {"Not accepted", "Stripe did not execute the request. It is safe to retry."},
-	payments.ReasonOutcomeUnknown: {"Outcome unknown",
-		"The last request may or may not have taken effect. Retries use the same key and parameters."},
 	payments.ReasonProviderUnavailable: {"Stripe unavailable",
 		"Requests to Stripe are paused after repeated errors, or slowed by its rate limit. They resume automatically."},
 	payments.ReasonSearching: {"Searching Stripe",
@@ -46,23 +59,26 @@ var reasonTexts = map[once.Reason]struct{ label, explanation string }{
 	webhooks.ReasonAwaitingProbe:   {"Endpoint paused", "Another delivery is testing whether the endpoint is back."},
 	webhooks.ReasonEndpointSlow:    {"Endpoint slow", "The merchant has reached its limit of concurrent deliveries."},
 
-	once.ReasonUnknownParams: {"Unknown parameters",
-		"The parameters have a field that this version lacks. It runs once a worker that knows the field is deployed."},
-	"isolated": {"Waiting its turn",
-		"Its last three attempts crashed or outlasted their lease. Each worker runs such operations one at a time."},
-
 	// A stuck operation is explained by its error message.
 	payments.ReasonRequestRejected:   {label: "Rejected by Stripe"},
 	payments.ReasonServerError:       {label: "Error at Stripe"},
 	payments.ReasonRefundUnconfirmed: {label: "Refund not confirmed"},
 	oncestripe.ReasonUnroutedEvent:   {label: "Event not stored"},
 	oncestripe.ReasonEventsExpired:   {label: "Events expired at Stripe"},
-	once.ReasonInvalidParams:         {label: "Invalid parameters"},
+}
+
+// describeReason returns the text for a reason, if it has any. An added kind may use one of the shop's codes, such as
+// "processing", with a meaning of its own.
+func describeReason(kind string, reason once.Reason) reasonText {
+	if effects.KindNamed(kind).IsGeneric() {
+		return libraryReasons[reason]
+	}
+	return cmp.Or(shopReasons[reason], libraryReasons[reason])
 }
 
 // reasonLabel falls back to the humanized code, such as "Too many failures".
-func reasonLabel(reason once.Reason) string {
-	return cmp.Or(reasonTexts[reason].label, ui.Label(string(reason)))
+func reasonLabel(kind string, reason once.Reason) string {
+	return cmp.Or(describeReason(kind, reason).label, ui.Label(string(reason)))
 }
 
 func tooLateToAbandon(op once.Operation) bool { return op.CancelRequested && op.Succeeded() }
@@ -75,7 +91,7 @@ func statusLabel(op once.Operation) string {
 	case op.CancelRequested && op.State != once.Done:
 		return "Cancellation requested"
 	}
-	return reasonLabel(currentReason(op))
+	return reasonLabel(op.Kind, currentReason(op))
 }
 
 // explainState says why an operation is in its current state.
@@ -86,7 +102,7 @@ func explainState(op once.Operation, now time.Time) (text string) {
 	case once.Running:
 		text = fmt.Sprintf("%s holds the lease with fencing token %d.", op.Owner, op.Fence)
 	case once.Waiting:
-		text = cmp.Or(reasonTexts[op.Reason].explanation, reasonLabel(op.Reason)+".")
+		text = cmp.Or(describeReason(op.Kind, op.Reason).explanation, reasonLabel(op.Kind, op.Reason)+".")
 	case once.Stuck:
 		text = sentence("Automatic retries have stopped", op.Error)
 		if op.OutcomeUnknown {
@@ -99,12 +115,17 @@ func explainState(op once.Operation, now time.Time) (text string) {
 		}
 	}
 
+	movesMoney, canceling := effects.KindNamed(op.Kind).MovesMoney, op.CancelRequested && op.State != once.Done
 	switch {
-	case tooLateToAbandon(op):
+	case tooLateToAbandon(op) && movesMoney:
 		text += " It was too late to abandon: Stripe had already executed it."
-	case op.CancelRequested && op.State != once.Done:
+	case tooLateToAbandon(op):
+		text += " It was too late to abandon: it had already taken effect."
+	case canceling && movesMoney:
 		text = "Cancellation was requested, and a worker must first check with Stripe. Until then, the same amount " +
 			"cannot be paid or requested again. " + text
+	case canceling:
+		text = "Cancellation was requested, but an effect must first be ruled out. " + text
 	}
 	if op.DueAt != nil && !now.Before(op.DeadlineAt) {
 		text += " " + sentence("It is past its deadline and needs attention", op.Error)
@@ -128,7 +149,8 @@ func explainNextStep(op once.Operation, now time.Time) string {
 		return "If no worker claims it by " + due + ", the sweeper requeues it."
 	case op.State == once.Running:
 		return "Unless the lease is renewed, it expires at " + due + " and another worker takes over."
-	case op.State == once.Waiting && op.Reason == payments.ReasonRequiresAction:
+	case op.State == once.Waiting && op.Reason == payments.ReasonRequiresAction &&
+		effects.KindNamed(op.Kind).MovesMoney:
 		return "If the customer has not authenticated by " + due + ", the payment is canceled."
 	case op.State == once.Waiting:
 		return "It will be retried with the same key at " + due + "."

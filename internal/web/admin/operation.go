@@ -54,7 +54,7 @@ func (a *Admin) operation(c *gin.Context) error {
 			{"identity", op.Identity}, {"params", op.Params}, {"fingerprint", op.Fingerprint},
 			{"result", op.Result},
 			{"outcome_unknown", op.OutcomeUnknown}, {"first_sent_at", op.FirstSentAt}, {"event", eventValue},
-			{"provider_url", orNil(a.stripeURL(op.ProviderRef))}, {"actions", actionsJSON(forms)},
+			{"provider_url", orNil(a.providerURL(op.Kind, op.ProviderRef))}, {"actions", actionsJSON(forms)},
 			{"timeline", t.sorted()}, {"at", now},
 		}...))
 	}
@@ -65,7 +65,7 @@ func (a *Admin) operation(c *gin.Context) error {
 		Explanation: explanation, Next: next,
 		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained, TooLate: tooLateToAbandon(op),
 		Identity: indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
-		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.stripeURL(op.ProviderRef),
+		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.providerURL(op.Kind, op.ProviderRef),
 		DueAt: deref(op.DueAt), FirstSentAt: deref(op.FirstSentAt),
 		Timeline: t.sorted(), Waterfall: t.waterfall(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
 	}

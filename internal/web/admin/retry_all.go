@@ -57,7 +57,7 @@ func (a *Admin) loadRetryAllAction(c *gin.Context) (page actionPage, err error) 
 	page.List, page.ListURL, page.target = "Overview", "/admin", member{"kind", g.Kind}
 	page.Operation = views.OperationRow{Kind: g.Kind, Subject: "operations", URL: groupListURL(g), State: groupState(g)}
 	if g.Reason != "" {
-		page.Operation.Subject += " (" + reasonLabel(g.Reason) + ")"
+		page.Operation.Subject += " (" + reasonLabel(g.Kind, g.Reason) + ")"
 	}
 	page.Action = actionForm(groupURL(g), action)
 	page.Action.AsOf = now.Format(time.RFC3339Nano)
