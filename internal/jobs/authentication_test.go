@@ -54,7 +54,7 @@ func (f *fixture) requirePaidOnce() {
 	f.t.Helper()
 	f.drain()
 	f.requireRows(1, `orders WHERE state = 'paid'`)
-	f.requireEffects(effects{charges: 1, emails: 1})
+	f.requireEffects(totals{charges: 1, emails: 1})
 }
 
 // https://github.com/Payum/PayumBundle/issues/575, https://github.com/makerspace/makeradmin/issues/666
@@ -76,7 +76,7 @@ func TestAuthentication_CompletesWithoutRedirect(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			pi := f.challenge(f.place(threeDSCard))
-			f.requireEffects(effects{})
+			f.requireEffects(totals{})
 
 			f.authenticate(pi, "approve")
 			notify(f, pi.ID)

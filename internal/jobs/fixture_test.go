@@ -252,10 +252,10 @@ func (f *fixture) call(method, url, body string, result any) {
 	}
 }
 
-type effects struct{ charges, emails int }
+type totals struct{ charges, emails int }
 
 // requireEffects compares the simulators' records with want, and checks the invariants.
-func (f *fixture) requireEffects(want effects) {
+func (f *fixture) requireEffects(want totals) {
 	f.t.Helper()
 	var records struct {
 		Accounts []struct{ Charges []struct{} }
@@ -264,7 +264,7 @@ func (f *fixture) requireEffects(want effects) {
 	f.call("GET", f.stripeURL+"/_sim/ledger", "", &records)
 	f.call("GET", f.inboxURL+"/api/messages", "", &records)
 
-	got := effects{emails: len(records.Messages)}
+	got := totals{emails: len(records.Messages)}
 	for _, account := range records.Accounts {
 		got.charges += len(account.Charges)
 	}

@@ -35,5 +35,5 @@ func TestWorker_LockedChargesDoNotBlockOtherOrders(t *testing.T) {
 	require.NoError(t, session.Close(f.ctx))
 	f.exec(makeOverdue + ` AND state = 'pending'`)
 	f.awaitRows(locked+unrelated, `receipts`)
-	f.requireEffects(effects{charges: locked + unrelated, emails: locked + unrelated})
+	f.requireEffects(totals{charges: locked + unrelated, emails: locked + unrelated})
 }

@@ -23,7 +23,7 @@ func TestDispatch_EachMessageHasOneEffect(t *testing.T) {
 	order, voided := f.placeWith(manual), f.placeWith(manual)
 	f.drain()
 	f.requireRows(2, `orders WHERE state = 'authorized'`)
-	f.requireEffects(effects{emails: 2})
+	f.requireEffects(totals{emails: 2})
 
 	require.NoError(t, request(f, payments.RequestCapture,
 		payments.CaptureRequest{ID: "cap_1", OrderID: order.ID, Amount: 2000, Reason: "test", Actor: "ada"}))
@@ -55,7 +55,7 @@ func TestDispatch_EachMessageHasOneEffect(t *testing.T) {
 	f.drain()
 	f.requireRows(0, unfinished)
 	f.requireRows(1, `refunds WHERE state = 'succeeded' AND amount = 300`)
-	f.requireEffects(effects{charges: 3, emails: 7})
+	f.requireEffects(totals{charges: 3, emails: 7})
 }
 
 // Report: https://github.com/woocommerce/woocommerce/issues/57131

@@ -47,7 +47,7 @@ func TestWorker_ResumesAfterStripeOutage(t *testing.T) {
 	f.start(f.ctx)
 	f.call("DELETE", f.stripeURL+"/_sim/faults", "", nil)
 	f.awaitRows(n, `receipts`)
-	f.requireEffects(effects{charges: n, emails: n})
+	f.requireEffects(totals{charges: n, emails: n})
 }
 
 func TestPeriodic_ReadBudgetHoldsAfterBusyDay(t *testing.T) { newFixture(t).requireReadBudget(506) }

@@ -49,7 +49,7 @@ func TestWorker_RetriedJobsAreReplays(t *testing.T) {
 
 	f.awaitRows(2*n, `operations WHERE kind IN ('charge', 'receipt-email') AND replays = 1`)
 	f.requireRows(n, `payments`)
-	f.requireEffects(effects{charges: n, emails: n})
+	f.requireEffects(totals{charges: n, emails: n})
 
 	history, err := f.queue.Jobs(f.ctx, f.lastCharge(order).Key)
 	require.NoError(t, err)
@@ -68,7 +68,7 @@ func TestWorker_RunsSweeperAndPeriodicTasks(t *testing.T) {
 	f.awaitRows(1, `receipts`)
 	f.awaitRows(len(f.periodicTasks()),
 		`(SELECT DISTINCT args FROM river_job WHERE kind = 'periodic' AND state = 'completed') tasks`)
-	f.requireEffects(effects{charges: 1, emails: 1})
+	f.requireEffects(totals{charges: 1, emails: 1})
 }
 
 // https://github.com/riverqueue/river/issues/400
@@ -104,7 +104,7 @@ func TestSyncJob_ReversedRefundSendsOneEmail(t *testing.T) {
 
 	f.requireRows(1, `refunds WHERE reversed_at IS NOT NULL`)
 	f.requireRows(1, `receipts WHERE kind = 'refund_failed' AND reference = 'rfd_1'`)
-	f.requireEffects(effects{charges: 1, emails: 3})
+	f.requireEffects(totals{charges: 1, emails: 3})
 }
 
 // https://github.com/PHPMailer/PHPMailer/issues/104
@@ -125,7 +125,7 @@ func TestWorker_JobTimeoutDoesNotApplyToEmail(t *testing.T) {
 	require.NoError(t, err)
 	f.start(f.ctx)
 	f.awaitRows(1, `receipts`)
-	f.requireEffects(effects{charges: 1, emails: 1})
+	f.requireEffects(totals{charges: 1, emails: 1})
 }
 
 func TestEmailKinds_OutlastTheTransportsTimeouts(t *testing.T) {
