@@ -1,6 +1,8 @@
 package app
 
 import (
+	"errors"
+
 	"shop/internal/effects"
 )
 
@@ -8,6 +10,12 @@ import (
 
 // EffectsConfig has the settings of the added effects. Web processes, workers and shop verify all read it.
 type EffectsConfig struct {
+}
+
+// Validate checks the settings.
+func (c EffectsConfig) Validate() error {
+	var errs []error
+	return errors.Join(errs...)
 }
 
 // addedRoutes returns the routes of the added effects.
