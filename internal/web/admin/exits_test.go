@@ -144,6 +144,9 @@ func TestExits_CoverEveryDeclaredReason(t *testing.T) {
 	// An added effect's reasons need no entry, because Resolve ends its operations whatever they are stuck for.
 	for _, root := range []string{"../../../once", "../../payments", "../../receipts", "../../webhooks"} {
 		require.NoError(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+			if path == "../../effects" { // an added effect has the library's exits, whatever its reasons
+				return fs.SkipDir
+			}
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err
 			}

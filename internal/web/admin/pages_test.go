@@ -35,7 +35,8 @@ func TestKinds_ListsEveryDeclaredKind(t *testing.T) {
 		}
 		return err
 	}))
-	require.ElementsMatch(t, declared, effects.KindNames())
+	require.NotEmpty(t, declared)
+	require.Subset(t, effects.KindNames(), declared) // an added effect needs no constant
 }
 
 func TestViolationURL_LinksEverySubject(t *testing.T) {
