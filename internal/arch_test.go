@@ -85,6 +85,14 @@ func TestProductionProgram_HasNoDevelopmentTools(t *testing.T) {
 			"github.com/fergusstrange/embedded-postgres", "github.com/emersion/go-smtp",
 		), "cmd/shop imports %s", name)
 	}
+
+	// The example effect is linked only in a fork that has connected it.
+	const example = "shop/internal/effects/labels"
+	connected, err := os.ReadFile("app/effects.go")
+	require.NoError(t, err)
+	if !strings.Contains(string(connected), example) {
+		assert.False(t, slices.Contains(packages, example), "cmd/shop imports %s", example)
+	}
 }
 
 func TestSourceRules(t *testing.T) {
