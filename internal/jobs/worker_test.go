@@ -15,6 +15,7 @@ import (
 	"once"
 	"shop/internal/dev/fault"
 	"shop/internal/dev/testutil/simtest"
+	"shop/internal/effects"
 	"shop/internal/payments"
 	"shop/internal/platform/mail"
 )
@@ -130,7 +131,7 @@ func TestWorker_JobTimeoutDoesNotApplyToEmail(t *testing.T) {
 
 func TestEmailKinds_OutlastTheTransportsTimeouts(t *testing.T) {
 	f := newFixture(t)
-	for kind, queue := range queues {
+	for kind, queue := range effects.Queues() {
 		if queue == queueEmail {
 			require.Equal(t, mail.MaxSendDuration, f.ops.Timeout(kind), kind)
 		}
