@@ -4,7 +4,7 @@
 // describes has committed. A [Relay] then dispatches it at least once, in no guaranteed order. Consumers must be
 // idempotent. [Queries] reads messages for a dashboard.
 //
-// The package needs only the table in [Schema].
+// The package needs only the table in [Schema]. For what the shop does about each topic, see [shop/internal/effects].
 package outbox
 
 import (
