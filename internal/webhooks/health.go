@@ -75,7 +75,7 @@ func disable(ctx context.Context, tx pgx.Tx, id string, failingFor time.Duration
 		return err
 	}
 	return outbox.Append(ctx, tx, TopicDisabled, EndpointSubject, id,
-		notice{Endpoint: id, Times: endpoint.DisabledTimes})
+		Notice{Endpoint: id, Times: endpoint.DisabledTimes})
 }
 
 // recordSuccess marks an endpoint healthy. To avoid contention, it updates a healthy one at most once a minute.

@@ -25,27 +25,27 @@ const NoticeKind = "webhook-notice"
 // maxDailyNotices limits abuse, because the merchant chooses the recipient.
 const maxDailyNotices = 5
 
-// notice is both the identity and the parameters of a notice.
-type notice struct {
+// Notice is the payload of TopicDisabled, and both the identity and the parameters of a notice.
+type Notice struct {
 	Endpoint string `json:"endpoint"`
 	Times    int    `json:"times"` // Endpoint.DisabledTimes
 }
 
-var noticeKind = once.NewKind[notice, *receipts.Result](NoticeKind, func(n notice) once.ID {
+var noticeKind = once.NewKind[Notice, *receipts.Result](NoticeKind, func(n Notice) once.ID {
 	return once.ID{"endpoint": n.Endpoint, "times": n.Times}
-}).WithSubject(func(n notice) (string, string) { return EndpointSubject, n.Endpoint }).
+}).WithSubject(func(n Notice) (string, string) { return EndpointSubject, n.Endpoint }).
 	WithTimeout(mail.MaxSendDuration)
 
 // NoticeRequestFor returns the notice for a TopicDisabled message.
 func NoticeRequestFor(payload []byte) (once.Request, error) {
-	var n notice
+	var n Notice
 	if err := json.Unmarshal(payload, &n); err != nil {
 		return once.Request{}, fmt.Errorf("decoding %s: %w", TopicDisabled, err)
 	}
 	return noticeKind.Request(n, nil), nil
 }
 
-func (s *Service) sendNotice(ctx context.Context, op *once.Op, n notice) (*receipts.Result, error) {
+func (s *Service) sendNotice(ctx context.Context, op *once.Op, n Notice) (*receipts.Result, error) {
 	return s.config.Sender.Send(ctx, op, func() (receipts.Email, error) {
 		endpoint, err := FindEndpoint(ctx, s.pool, n.Endpoint)
 		switch {
