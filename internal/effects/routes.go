@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -28,30 +29,45 @@ var builtIn = []Route{
 	always(webhooks.TopicDisabled, webhooks.NoticeKind, webhooks.NoticeRequestFor),
 }
 
-// topics lists the topics that can have routes. See webhooks.Types for those that also become merchant events.
-var topics = []outbox.Topic{
-	orders.TopicPlaced, orders.TopicAuthorized, orders.TopicPaid, orders.TopicShipped,
-	orders.TopicPaymentFailed, orders.TopicNeedsReview, orders.TopicExpired, orders.TopicCanceled,
-	payments.TopicCharged, payments.TopicChargeFailed,
-	payments.TopicCaptured, payments.TopicCaptureFailed, payments.TopicVoided, payments.TopicVoidFailed,
-	payments.TopicRefunded, payments.TopicRefundFailed,
-	payments.TopicDisputeOpened, payments.TopicDisputeUpdated, payments.TopicDisputeClosed,
-	webhooks.TopicDisabled,
+// payloads lists the topics that can have routes, each with the type of its payload. See webhooks.Types for the topics
+// that also become merchant events.
+var payloads = map[outbox.Topic]any{
+	orders.TopicPlaced:           orders.Placement{},
+	orders.TopicAuthorized:       orders.StateChange{},
+	orders.TopicPaid:             orders.StateChange{},
+	orders.TopicShipped:          orders.StateChange{},
+	orders.TopicPaymentFailed:    orders.StateChange{},
+	orders.TopicNeedsReview:      orders.StateChange{},
+	orders.TopicExpired:          orders.StateChange{},
+	orders.TopicCanceled:         orders.StateChange{},
+	payments.TopicCharged:        payments.AdditionalChargeEvent{}, // such as a tip, but not the order's own charge
+	payments.TopicChargeFailed:   payments.AdditionalChargeEvent{},
+	payments.TopicCaptured:       payments.CaptureParams{},
+	payments.TopicCaptureFailed:  payments.CaptureParams{},
+	payments.TopicVoided:         payments.CaptureParams{},
+	payments.TopicVoidFailed:     payments.CaptureParams{},
+	payments.TopicRefunded:       payments.Refunded{},
+	payments.TopicRefundFailed:   payments.RefundReversed{}, // ReversedAt is zero unless it had succeeded
+	payments.TopicDisputeOpened:  payments.DisputeChanged{},
+	payments.TopicDisputeUpdated: payments.DisputeChanged{},
+	payments.TopicDisputeClosed:  payments.DisputeChanged{},
+	webhooks.TopicDisabled:       webhooks.Notice{},
 }
 
 // IsTopic reports whether a topic can have routes.
-func IsTopic(topic outbox.Topic) bool { return slices.Contains(topics, topic) }
+func IsTopic(topic outbox.Topic) bool { return payloads[topic] != nil }
 
 // A Route turns each message of a topic into an operation. Make one with [NewRoute].
 type Route struct {
 	topic   outbox.Topic
 	kind    string
 	since   time.Time
+	payload reflect.Type // nil for a built-in route
 	request func(payload []byte) (once.Request, error)
 }
 
 // NewRoute returns a route that enqueues an operation of the given kind for each of a topic's messages. M is the type
-// of the topic's payload.
+// of the topic's payload, as listed in payloads.
 //
 // A message's routes commit together, so one that failed would hold back the others, such as a receipt. That is why
 // params only copies IDs from the payload. It must always return the same value for the same payload, and it leaves
@@ -60,13 +76,14 @@ type Route struct {
 // since is a fixed time just after the route's rollout. The route does not apply to earlier messages, even if they are
 // republished. Verification reports each later message that lacks its operation.
 func NewRoute[M, P, R any](topic outbox.Topic, kind once.Kind[P, R], since time.Time, params func(M) P) Route {
-	return Route{topic: topic, kind: kind.Name(), since: since, request: func(payload []byte) (once.Request, error) {
+	request := func(payload []byte) (once.Request, error) {
 		var message M
 		if err := json.Unmarshal(payload, &message); err != nil {
 			return once.Request{}, fmt.Errorf("decoding %s for %s: %w", topic, kind.Name(), err)
 		}
 		return kind.Request(params(message), nil), nil
-	}}
+	}
+	return Route{topic: topic, kind: kind.Name(), since: since, payload: reflect.TypeFor[M](), request: request}
 }
 
 // always returns a route that applies to messages of any age.
@@ -87,15 +104,17 @@ func (r Route) String() string { return fmt.Sprintf("the route from %q to %q", r
 type Routes struct{ added []Route }
 
 // NewRoutes returns the built-in routes together with the added ones. Its error names each route that is repeated, or
-// has an unknown topic, an undeclared kind or no Since.
+// has an unknown topic, the wrong payload type, an undeclared kind or no Since.
 func NewRoutes(added ...Route) (Routes, error) {
 	routes := Routes{added}
 	all := routes.All()
 	var errs []error
 	for i, r := range all {
 		refuse := func(problem string) { errs = append(errs, fmt.Errorf("%s %s", r, problem)) }
-		if !IsTopic(r.topic) {
+		if want := reflect.TypeOf(payloads[r.topic]); want == nil {
 			refuse("has an unknown topic; internal/effects/routes.go lists the topics")
+		} else if r.payload != nil && r.payload != want {
+			refuse(fmt.Sprintf("takes %s, but the topic's payload is %s", r.payload, want))
 		}
 		if KindNamed(r.kind).Name == "" {
 			refuse("has a kind that is not declared; add it to internal/effects/kinds.go")

@@ -52,6 +52,7 @@ func TestNewRoutes_RefusesAMistakeByName(t *testing.T) {
 	for message, r := range map[string]effects.Route{
 		`"order.payed" to "shipment" has an unknown topic`: route("order.payed", "shipment", rollout),
 		`"undeclared" has a kind that is not declared`:     route(orders.TopicPaid, "undeclared", rollout),
+		`but the topic's payload is payments.Refunded`:     route(payments.TopicRefunded, "shipment", rollout),
 		`"shipment" has no Since`:                          route(orders.TopicPaid, "shipment", time.Time{}),
 		`"charge" is listed twice`:                         route(orders.TopicPlaced, "charge", rollout),
 	} {

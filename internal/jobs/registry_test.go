@@ -18,7 +18,7 @@ func TestNewWorker_RefusesARouteWithoutAHandler(t *testing.T) {
 	queue, err := NewQueue(f.pool, once.NewClient(f.pool, nil), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	kind := once.NewKind[any, any](requests.RequestKind, nil) // declared, but no worker handles it
-	route := effects.NewRoute(orders.TopicPaid, kind, time.Now(), func(any) any { return nil })
+	route := effects.NewRoute(orders.TopicPaid, kind, time.Now(), func(orders.StateChange) any { return nil })
 	queue.Routes, err = effects.NewRoutes(route)
 	require.NoError(t, err)
 
