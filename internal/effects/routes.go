@@ -95,7 +95,15 @@ func always(topic outbox.Topic, kind string, request func(payload []byte) (once.
 func (r Route) Kind() string { return r.kind }
 
 // Request returns the operation for a message's payload. It returns receipts.ErrNoEmail if none is needed.
-func (r Route) Request(payload []byte) (once.Request, error) { return r.request(payload) }
+func (r Route) Request(payload []byte) (_ once.Request, err error) {
+	defer func() {
+		// A panic would leave the message pending, and then crash every other relay. An error only parks it.
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%s panicked: %v", r, p)
+		}
+	}()
+	return r.request(payload)
+}
 
 // String names the route in errors.
 func (r Route) String() string { return fmt.Sprintf("the route from %q to %q", r.topic, r.kind) }

@@ -60,3 +60,11 @@ func TestNewRoutes_RefusesAMistakeByName(t *testing.T) {
 		require.ErrorContains(t, err, message)
 	}
 }
+
+func TestRoute_ReportsAPanicAsAnError(t *testing.T) {
+	t.Parallel()
+	kind := once.NewKind[string, any]("label", nil)
+	r := effects.NewRoute(orders.TopicPaid, kind, rollout, func(orders.StateChange) string { panic("no items") })
+	_, err := r.Request([]byte(`{}`))
+	require.EqualError(t, err, `the route from "order.paid" to "label" panicked: no items`)
+}
