@@ -10,6 +10,8 @@ package effects
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 
 	"shop/internal/payments"
@@ -73,6 +75,16 @@ var kinds = []Kind{
 	{Name: webhooks.DeliveryKind, Provider: Endpoint, Queue: QueueWebhooks, AbandonAtOnce: true},
 	{Name: webhooks.NoticeKind, Provider: Mail, Queue: QueueEmail, AbandonAtOnce: true},
 	{Name: receipts.Kind, Provider: Mail, Queue: QueueEmail, AbandonAtOnce: true},
+}
+
+// checkKinds returns an error that names each kind that is declared twice.
+func checkKinds(declared []Kind) (err error) {
+	for i, k := range declared {
+		if slices.ContainsFunc(declared[:i], func(o Kind) bool { return o.Name == k.Name }) {
+			err = errors.Join(err, fmt.Errorf("the kind %q is declared twice in internal/effects/kinds.go", k.Name))
+		}
+	}
+	return err
 }
 
 // KindNamed returns the kind with the given name, or the zero value if there is none.

@@ -112,11 +112,11 @@ func (r Route) String() string { return fmt.Sprintf("the route from %q to %q", r
 type Routes struct{ added []Route }
 
 // NewRoutes returns the built-in routes together with the added ones. Its error names each route that is repeated, or
-// has an unknown topic, the wrong payload type, an undeclared kind or no Since.
+// has an unknown topic, the wrong payload type, an undeclared kind or no Since, and each kind that is declared twice.
 func NewRoutes(added ...Route) (Routes, error) {
 	routes := Routes{added}
 	all := routes.All()
-	var errs []error
+	errs := []error{checkKinds(kinds)}
 	for i, r := range all {
 		refuse := func(problem string) { errs = append(errs, fmt.Errorf("%s %s", r, problem)) }
 		if want := reflect.TypeOf(payloads[r.topic]); want == nil {
