@@ -111,8 +111,8 @@ func (r Route) String() string { return fmt.Sprintf("the route from %q to %q", r
 // Routes is the list of routes that both the relay and verification read. The zero value has the built-in routes.
 type Routes struct{ added []Route }
 
-// NewRoutes returns the built-in routes together with the added ones. Its error names each route that is repeated, or
-// has an unknown topic, the wrong payload type, an undeclared kind or no Since, and each kind that is declared twice.
+// NewRoutes returns the built-in routes together with the added ones. Its error names each mistake in a route, such as
+// an unknown topic or the wrong payload type, and each kind that is declared twice.
 func NewRoutes(added ...Route) (Routes, error) {
 	routes := Routes{added}
 	all := routes.All()
@@ -126,6 +126,9 @@ func NewRoutes(added ...Route) (Routes, error) {
 		}
 		if KindNamed(r.kind).Name == "" {
 			refuse("has a kind that is not declared; add it to internal/effects/kinds.go")
+		}
+		if i >= len(builtIn) && KindNamed(r.kind).MovesMoney {
+			refuse("reuses the name of a payment kind; give its kind another name")
 		}
 		if i >= len(builtIn) && r.since.IsZero() {
 			refuse("has no Since; give it a fixed time just after its rollout")

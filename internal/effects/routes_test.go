@@ -53,6 +53,7 @@ func TestNewRoutes_RefusesAMistakeByName(t *testing.T) {
 		`"order.payed" to "shipment" has an unknown topic`: route("order.payed", "shipment", rollout),
 		`"undeclared" has a kind that is not declared`:     route(orders.TopicPaid, "undeclared", rollout),
 		`but the topic's payload is payments.Refunded`:     route(payments.TopicRefunded, "shipment", rollout),
+		`"refund" reuses the name of a payment kind`:       route(orders.TopicPaid, "refund", rollout),
 		`"shipment" has no Since`:                          route(orders.TopicPaid, "shipment", time.Time{}),
 		`"charge" is listed twice`:                         route(orders.TopicPlaced, "charge", rollout),
 	} {
