@@ -213,14 +213,28 @@ func (m *machine) abandonStuck() {
 		m.expect(round < 3, "a stuck operation cannot be abandoned")
 		m.history = append(m.history, "-- abandon stuck operations --")
 		for _, row := range stuck {
-			op, err := m.ops.Get(m.ctx, row.Key)
-			m.must(err)
-			offered, err := m.actions.Describe(m.ctx, op, actions.Abandon, operator)
-			m.must(err)
-			m.perform(actions.Request{Name: actions.Abandon, Key: op.Key, Consent: offered.Consent})
+			m.abandon(row.Key)
 		}
 		m.drain()
 	}
+}
+
+// abandonStuckReturns lets the charges of resent orders continue. Such a charge must wait while its payment may still be
+// returned, and a stuck return has asked for an operator.
+func (m *machine) abandonStuckReturns() {
+	for _, row := range query[struct{ Key once.Key }](m,
+		`SELECT op_key FROM operations WHERE state = 'stuck' AND kind = 'orphan-return' ORDER BY created_at, op_key`) {
+		m.abandon(row.Key)
+	}
+}
+
+// abandon abandons an operation, with consent if the form offers it.
+func (m *machine) abandon(key once.Key) {
+	op, err := m.ops.Get(m.ctx, key)
+	m.must(err)
+	offered, err := m.actions.Describe(m.ctx, op, actions.Abandon, operator)
+	m.must(err)
+	m.perform(actions.Request{Name: actions.Abandon, Key: op.Key, Consent: offered.Consent})
 }
 
 // clearExceptions takes the way out of each exception. Nothing may then need attention.

@@ -88,6 +88,8 @@ var exceptionHistories = map[string]string{
 	"an undone orphan is adopted": "back up, order, work, tip, work, restore, reconcile, settle, undo, resend all",
 	"a return fails after a second payment": "back up, order with closed card, work, restore, reconcile, return, " +
 		"step, resend all, work, another card, work",
+	"a charge waits for a stuck return": "back up, order, work, restore, reconcile, 403 on refund, return, work, " +
+		"resend all",
 	"a return is forgotten": "back up, order with slow refunds, work, restore, reconcile, back up, return, work, " +
 		"restore, resend all, work",
 	"an old orphan's refund fails": "back up, order with closed card, work, restore, wait 8d, catch up, " +
@@ -193,7 +195,7 @@ func (m *machine) drain() {
 	m.do("work") // safety must not depend on reconciling first
 	for m.do("deliver delayed") || m.do("pass 3DS") {
 	}
-	for _, wait := range []string{"wait 20m", "wait 5h", "wait 25h", "wait 25h", "wait 25h"} {
+	for _, wait := range []string{"wait 20m", "wait 5h", "wait 25h", "wait 25h", "wait 25h", "wait 25h"} {
 		before := m.account
 		m.do(wait)
 		m.do("reconcile")
@@ -204,6 +206,7 @@ func (m *machine) drain() {
 			return
 		}
 		if wait == "wait 25h" {
+			m.abandonStuckReturns()
 			m.abandonStrandedTips()
 		}
 	}
