@@ -100,7 +100,7 @@ func defaultOf(flag *kong.Flag) string {
 }
 
 // version is the release. A container build has no Git metadata to derive it from.
-const version = "0.5.0"
+const version = "0.6.0"
 
 type versionCmd struct{}
 
