@@ -225,6 +225,7 @@ func (m *machine) abandonStuckReturns() {
 	for _, row := range query[struct{ Key once.Key }](m,
 		`SELECT op_key FROM operations WHERE state = 'stuck' AND kind = 'orphan-return' ORDER BY created_at, op_key`) {
 		m.abandon(row.Key)
+		m.do("work") // before any consent expires
 	}
 }
 
