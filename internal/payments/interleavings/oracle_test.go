@@ -220,20 +220,20 @@ func (w *world) checkAlerts() {
 	}
 }
 
-// checkAnotherCard has the customer of a failed order try a good card. That must pay the order unless it is settled.
-// If the order failed because of a return that has since failed too, the first payment stays an open orphan.
+// checkAnotherCard has the customer of a failed order try a good card. That must pay the order, unless the customer's
+// first payment is an open or settled orphan.
 func (w *world) checkAnotherCard() {
 	if !orderFailed(w) {
 		return
 	}
 	w.T.Log("the customer tries another card")
-	charges, settled := len(w.intents()), len(w.settlements()) > 0
+	charges, hasPaid := len(w.intents()), len(w.settlements())+len(w.Orphans()) > 0
 	anotherCard.run(w)
 	w.finishAndCheck()
-	if settled {
+	if hasPaid {
 		w.require(len(w.intents()) == charges, "the customer paid again")
 	}
-	w.require(orderFailed(w) == settled, "the order must stay failed if it is settled, and only then")
+	w.require(orderFailed(w) == hasPaid, "the order must stay failed if its customer has paid, and only then")
 }
 
 // checkAudits checks that verification and reconciliation report the open orphans and nothing else.
