@@ -40,9 +40,9 @@ func TestAddedEffect(t *testing.T) {
 		s.requireTotals(totals{captured: price, emails: 1})
 		require.Equal(t, "0", s.query(`SELECT count(*)`+fromLabels))
 		for _, command := range []string{"web", "worker", "verify"} {
-			require.Contains(t, s.fail(command, "--carrier-url=http://localhost"), "SHOP_LABELS_SINCE is not set")
+			require.Contains(t, s.fail(command, "--carrier-url=http://localhost"), "LABELS_SINCE is not set")
 		}
-		require.Contains(t, s.fail("verify", "--labels-since=2027-01-15T12:00:00Z"), "SHOP_CARRIER_URL is not set")
+		require.Contains(t, s.fail("verify", "--labels-since=2027-01-15T12:00:00Z"), "CARRIER_URL is not set")
 	})
 
 	t.Run("happens once", func(t *testing.T) {
@@ -164,8 +164,8 @@ func (s *shop) configureLabels(binary string) *carrier {
 	server.Start()
 	s.t.Cleanup(func() { s.kill(); server.Close() })
 	s.binary = binary
-	s.env = append(s.env, "SHOP_LEASE=5s", "SHOP_CARRIER_URL="+server.URL,
-		"SHOP_LABELS_SINCE="+s.query(`to_json(clock_timestamp()) #>> '{}'`))
+	s.env = append(s.env, "SHOP_LEASE=5s", "CARRIER_URL="+server.URL,
+		"LABELS_SINCE="+s.query(`to_json(clock_timestamp()) #>> '{}'`))
 	return c
 }
 
