@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"once"
-	"shop/internal/effects"
 	"shop/internal/platform/opstore"
 	"shop/internal/receipts"
 	"shop/internal/webhooks"
@@ -16,7 +15,7 @@ import (
 var markDelivered = definition{
 	name: MarkDelivered,
 	applies: func(t target) bool {
-		return effects.KindNamed(t.Kind).Provider == effects.Mail && t.State != once.Done && t.OutcomeUnknown
+		return (t.Kind == receipts.Kind || t.Kind == webhooks.NoticeKind) && t.State != once.Done && t.OutcomeUnknown
 	},
 	describe: func(t target) Action {
 		if receipts.AwaitsRecipient(t.Operation) {
