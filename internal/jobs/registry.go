@@ -42,7 +42,7 @@ func (s Services) register(client *once.Client) {
 	s.Webhooks.Register(client)
 }
 
-// checkHandlers returns an error that names each route whose operations client could not run.
+// checkHandlers returns an error that names each routed kind that client could not run.
 func checkHandlers(client *once.Client, routes effects.Routes) (err error) {
 	for _, r := range routes.All() {
 		if !hasHandler(client, r.Kind()) {

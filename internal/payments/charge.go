@@ -219,8 +219,8 @@ func failCharge(ctx context.Context, tx pgx.Tx, op *once.Op, r ChargeResult, cau
 	if f, ok := errors.AsType[*oncestripe.Failure](cause); ok {
 		code = f.Code
 	}
-	// r.PaymentIntent can be an earlier attempt's, which this one has only read. Even op.ProviderRef is an earlier
-	// attempt's if both have found the same settled orphan, and only one charge can have it.
+	// Record op.ProviderRef, because r.PaymentIntent may belong to an earlier attempt. Two attempts can also find the
+	// same settled orphan. Only one charge may record a PaymentIntent, so the later attempt stores NULL.
 	err := tx.QueryRow(ctx, `
 		UPDATE charges
 		SET state = $2, failure_code = nullif($3, ''), adopted = $5,
