@@ -313,8 +313,12 @@ func checkNoRequestPending(ctx context.Context, db postgres.DB, intentID string,
 	return conflict("%s", pending[0].decideFirst())
 }
 
-// decideFirst explains that a blocks another action on its payment.
+// decideFirst returns the message that is shown when this request blocks another action on its payment.
 func (a Approval) decideFirst() string {
+	if a.Expired {
+		return fmt.Sprintf("%s has requested “%s” for this payment, but that has expired. Reject the request. "+
+			"If the customer was repaid, then request it again.", a.RequestedName, a.Action.Label())
+	}
 	return fmt.Sprintf("%s has requested “%s” for this payment. Approve or reject that request first.",
 		a.RequestedName, a.Action.Label())
 }

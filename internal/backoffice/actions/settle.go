@@ -202,7 +202,7 @@ func (a Approval) SettlementEffect() string {
 // that the customer already has the money or the goods. That remains so after the request has expired.
 func pendingSettlement(ctx context.Context, db postgres.DB, intentID string) (string, error) {
 	pending, err := queryAll[Approval](ctx, db, "the pending settlements of "+intentID, `
-		SELECT action, requested_name
+		SELECT `+approvalColumns+`
 		FROM approval_requests
 		WHERE state = 'pending' AND action = $1 AND settlement ->> 'payment_intent' = $2
 		LIMIT 1`, MarkSettled, intentID)
