@@ -73,7 +73,7 @@ func TestImports(t *testing.T) {
 
 func TestProductionProgram_HasNoDevelopmentTools(t *testing.T) {
 	t.Parallel()
-	output, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "shop/cmd/shop").Output()
+	output, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "../cmd/shop").Output()
 	require.NoError(t, err)
 	packages := strings.Fields(string(output))
 	require.Contains(t, packages, "shop/internal/app")

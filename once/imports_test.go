@@ -19,7 +19,8 @@ func TestImports_LeaveStripeToItsAdapter(t *testing.T) {
 	deps, err := exec.CommandContext(t.Context(), "go", "list", "-deps", ".", "./onceadmin", "./oncemigrate").Output()
 	require.NoError(t, err)
 	require.Contains(t, string(deps), "github.com/jackc/pgx")
-	require.NotRegexp(t, `stripe|testify`, string(deps))
+	library := reflect.TypeFor[once.Client]().PkgPath() // a public path may itself contain "stripe"
+	require.NotRegexp(t, `stripe|testify`, strings.ReplaceAll(string(deps), library, ""))
 }
 
 // Go selects the highest version that any go.mod requires, even if only a test uses the module. To raise a minimum on

@@ -35,17 +35,21 @@ rewrite='
 	}
 	if ($ARGV =~ /go\.mod$/) {
 		s{^(\t|module |require |replace )($old)(?=[/\s])}{$1$new{$2}};
+	} elsif ($ARGV =~ /dependabot\.yml$/) {
+		s{(dependency-name: )($old)(?=[/\s])}{$1$new{$2}};
 	} elsif (/^import \($/ .. /^\)/ or /^import /) {
 		s{"($old)(?=[/"])}{"$new{$1}};
 	} elsif ($ARGV =~ /(\.md|\/doc\.go)$/) {
-		s{(-require |-replace |go install )($old)(?=[/@=])}{$1$new{$2}}g;
+		s{(-require |-replace |-dropreplace |go get |go install )($old)(?=[/@=\s])}{$1$new{$2}}g;
+		s{^([ +]\t")($old)(?=[/"])}{$1$new{$2}}; # imports in a diff
 	} else {
-		s{"\Q$ENV{SHOP}\E/(?="|cmd/|internal/)}{"$ENV{NEW}/}g; # tests that name packages
+		s{["[]\K\Q$ENV{SHOP}\E/(?="|cmd/|internal/)}{$ENV{NEW}/}g; # tests and doc links that name packages
 	}
 '
 for name in go.mod '*.go' '*.templ' '*.md'; do
 	each "$name" perl -pi -e "$rewrite"
 done
+[ ! -f .github/dependabot.yml ] || perl -pi -e "$rewrite" .github/dependabot.yml
 
 # The new paths sort differently.
 each '*.go' gofmt -w

@@ -119,7 +119,7 @@ func TestAddedEffect(t *testing.T) {
 func buildWithDocumentedEdits(t *testing.T) (binary string) {
 	const root = "../../"
 	if reflect.TypeFor[app.EffectsConfig]().NumField() > 0 ||
-		strings.Contains(readFile(t, root+"internal/app/effects.go"), `"shop/internal/effects/`) {
+		strings.Contains(readFile(t, root+"internal/app/effects.go"), "/internal/effects/") {
 		t.Skip("the documented edits are for a shop that has no added effect yet")
 	}
 
@@ -143,7 +143,7 @@ func buildWithDocumentedEdits(t *testing.T) (binary string) {
 	require.NoError(t, err)
 	overlayFile, binary := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "shopdev")
 	require.NoError(t, os.WriteFile(overlayFile, overlay, 0o600))
-	out, err := exec.Command("go", "build", "-overlay", overlayFile, "-o", binary, "shop/cmd/shopdev").CombinedOutput()
+	out, err := exec.Command("go", "build", "-overlay", overlayFile, "-o", binary, root+"cmd/shopdev").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return binary
 }

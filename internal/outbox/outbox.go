@@ -4,7 +4,8 @@
 // describes has committed. A [Relay] then dispatches it at least once, in no guaranteed order. Consumers must be
 // idempotent. [Queries] reads messages for a dashboard.
 //
-// The package needs only the table in [Schema]. For what the shop does about each topic, see [shop/internal/effects].
+// The package needs only the table in [Schema]. For what the shop does about each topic, see
+// [shop/internal/effects].
 package outbox
 
 import (
