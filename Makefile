@@ -10,7 +10,7 @@ export GOFLAGS += -tags=nomsgpack
 
 .DEFAULT_GOAL := help
 .PHONY: help demo build bin/shop bin/shopdev test test-slow test-all test-examples lint generate verify bench fuzz
-.PHONY: rename clean
+.PHONY: rename release clean
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -72,6 +72,9 @@ fuzz: ## Fuzz the request parsers for 30 seconds each
 
 rename: ## Give the modules a public path (MODULE=github.com/acme/shop)
 	@GO='$(GO)' sh scripts/rename.sh "$$MODULE"
+
+release: ## Prepare a release and print the Git commands that publish it (VERSION=v0.6.0; see CONTRIBUTING.md)
+	@GO='$(GO)' sh scripts/release.sh "$$VERSION" "$$MODULE"
 
 clean: ## Remove build output, keeping the demo's data
 	rm -rf bin

@@ -1,7 +1,7 @@
 // Package client is a Go client for the shop API. It adds an Idempotency-Key to every POST and retries transient
 // failures with the same key, so a call takes effect at most once. Amounts are in minor units, such as cents.
 //
-// The shop module is not published, so copy this directory into your module. It uses only the standard library.
+// To avoid the shop's dependencies, copy this directory into your module. It uses only the standard library.
 package client
 
 import (

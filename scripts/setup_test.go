@@ -1,4 +1,4 @@
-// Package scripts tests setup.sh against stubbed system commands.
+// Package scripts tests setup.sh against stubbed system commands, and release.sh in a temporary repository.
 package scripts
 
 import (

@@ -1,0 +1,102 @@
+package scripts
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// repository is a Git repository with a few of our files, ready for the release v1.2.3.
+type repository struct {
+	t   *testing.T
+	dir string
+}
+
+func newRepository(t *testing.T) repository {
+	for _, tool := range []string{"git", "perl", "gofmt"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Skip(err)
+		}
+	}
+	r := repository{t, t.TempDir()}
+	for _, file := range []string{
+		"scripts/release.sh", "scripts/rename.sh", ".github/dependabot.yml", "CONTRIBUTING.md", "go.mod",
+		"once/go.mod", "once/README.md", "once/onceriver/go.mod", "once/onceriver/doc.go",
+	} {
+		content, err := os.ReadFile(filepath.Join("..", file))
+		require.NoError(t, err)
+		require.NoError(t, os.MkdirAll(filepath.Join(r.dir, filepath.Dir(file)), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(r.dir, file), content, 0o600))
+	}
+	r.run(`mkdir -p internal/cli
+		printf 'package cli\n\nconst version = "1.2.3"\n' >internal/cli/run.go
+		echo '## 1.2.3 - 2027-01-15' >CHANGELOG.md
+		git init; git config user.name Ada; git config user.email ada@example.com
+		git add .; git commit -m start; git tag start`)
+	return r
+}
+
+// run runs a script that must succeed. It passes on no GIT_ variables, which could name another repository.
+func (r repository) run(script string) string {
+	r.t.Helper()
+	cmd := exec.CommandContext(r.t.Context(), "sh", "-ec", script)
+	cmd.Dir = r.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "GIT_CONFIG_NOSYSTEM=1", "GOTOOLCHAIN=local"}
+	output, err := cmd.CombinedOutput()
+	require.NoError(r.t, err, "%s\n%s", script, output)
+	return string(output)
+}
+
+func TestRelease_RefusesAndChangesNothing(t *testing.T) {
+	const valid = "v1.2.3 example.com/store"
+	dir := newRepository(t).dir
+	for _, tc := range []struct{ name, setup, args, want string }{
+		{"no version", "", "", "is not of the form"},
+		{"leading zero", "", "v1.02.3", "is not of the form"},
+		{"major version 2", "", "v2.0.0", "is not of the form"},
+		{"another version", "", "v1.2.4 example.com/store", "run.go is not 1.2.4"},
+		{"no public path", "", "v1.2.3 shop", "needs the repository's address"},
+		{"URL as the path", "", "v1.2.3 https://example.com/store", "is not a module path"},
+		{"changed file", "echo >>go.mod", valid, "M go.mod"},
+		{"untracked file", "touch new.go", valid, "?? new.go"},
+		{"existing tag", "git tag once/v1.2.3", valid, "once/v1.2.3 already exists"},
+		{"no date", "echo '## 1.2.3 - unreleased' >CHANGELOG.md; git commit -am edit", valid, "needs a heading"},
+		{"last edit fails", "echo package x >once/onceriver/doc.go; git commit -am edit", valid, "onceriver/doc.go"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			const state = "git status --porcelain; git diff; git show-ref"
+			r := repository{t, dir}
+			if tc.setup != "" {
+				r.run(tc.setup)
+				defer r.run("git reset --hard start; git clean -f; git update-ref -d refs/tags/once/v1.2.3")
+			}
+			before := r.run(state)
+			require.Contains(t, r.run("! sh scripts/release.sh "+tc.args), tc.want)
+			require.Equal(t, before, r.run(state))
+		})
+	}
+}
+
+func TestRelease_UpdatesRequirementsAndSetupText(t *testing.T) {
+	r := newRepository(t)
+	refs := r.run("git show-ref")
+	require.Contains(t, r.run("sh scripts/release.sh v1.2.3 example.com/store"),
+		"git push --atomic origin HEAD v1.2.3 once/v1.2.3 once/onceriver/v1.2.3")
+	require.Equal(t, refs, r.run("git show-ref"))
+
+	for file, want := range map[string]string{
+		"go.mod":                 "example.com/store/once/onceriver v1.2.3",
+		"once/onceriver/go.mod":  "example.com/store/once v1.2.3",
+		"once/README.md":         "go get example.com/store/once@v1.2.3",
+		"once/onceriver/doc.go":  "go get example.com/store/once/onceriver@v1.2.3",
+		".github/dependabot.yml": "dependency-name: example.com/store/once\n",
+		"CONTRIBUTING.md":        `"example.com/store/internal/effects/labels"`,
+	} {
+		text := r.run("cat " + file)
+		require.Contains(t, text, want)
+		require.NotRegexp(t, `module is not published| -replace `, text)
+	}
+}
