@@ -61,8 +61,7 @@ type Payment struct {
 	// Timeout, if set, cancels an attempt that is still unpaid this long after it first reached Stripe.
 	Timeout time.Duration
 
-	history     // set by Requests.Charge
-	hideHistory `json:"-"`
+	history History // set by Requests.Charge; not embedded, because JSON could then set its fields
 }
 
 // Charged is the result of [Client.Charge]. Its Object is the PaymentIntent.

@@ -41,15 +41,3 @@ func (r Requests) Charge(ctx context.Context, op *once.Op, p Payment, history Hi
 	p.history = history
 	return r.client.charge(ctx, op, p)
 }
-
-// These types keep a Payment's JSON as it was in version 0.3.0, when the fields of History were fields of Payment.
-// Services have stored that JSON as the parameters of operations. If the JSON changed, a duplicate of such an operation
-// would be refused for its different fingerprint, and an unfinished operation would lose its history. Payment embeds
-// history so that the fields stay in its JSON.
-//
-// Embedding would also let any caller set payment.Generation. Payment therefore embeds hideHistory too, which has the
-// same field names. Go rejects such an ambiguous selector at compile time.
-type (
-	history     = History
-	hideHistory struct{ Generation, SingleAttempt, Known struct{} }
-)

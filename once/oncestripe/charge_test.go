@@ -3,7 +3,6 @@ package oncestripe
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"testing"
 	"time"
 
@@ -257,16 +256,4 @@ func TestCharge_NextGenerationDoesNotSkipAPayment(t *testing.T) {
 	s.Exec(`UPDATE operations SET checkpoint = NULL`) // as another attempt would start
 	s.run()
 	require.Len(t, s.sim.Charges(), 1)
-}
-
-// An operation whose parameters have an unknown field never runs, and one with other JSON has another fingerprint.
-func TestPayment_HasTheJSONOfVersion030(t *testing.T) {
-	encoded, err := json.Marshal(Payment{})
-	require.NoError(t, err)
-	require.JSONEq(t, `{
-		"ID": "", "Amount": 0, "Currency": "", "Description": "", "Metadata": null, "MethodTypes": null,
-		"ManualCapture": false, "CreateParams": null, "Customer": "", "Since": "0001-01-01T00:00:00Z",
-		"PaymentMethod": "", "ConfirmationToken": "", "OffSession": false, "ReturnURL": "", "ConfirmParams": null,
-		"Generation": 0, "SingleAttempt": false, "Timeout": 0, "Known": null
-	}`, string(encoded))
 }
