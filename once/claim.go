@@ -48,7 +48,7 @@ func (l Lease) Finish(ctx context.Context, result any, cause error) error {
 	if !l.gate.close(ctx, patience.Done()) {
 		return fmt.Errorf("finishing operation %s: a step is still running: %w", l.lease.key, patience.Err())
 	}
-	result, cause = l.gate.overrule(result, cause)
+	result, cause = l.overrule(ctx, result, cause)
 	return l.finish(ctx, result, cause)
 }
 

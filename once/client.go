@@ -50,6 +50,8 @@ type Hooks struct {
 	// failed or is still running, or if the handler has already returned. err names the blocked step.
 	//
 	// The hook runs in the blocked step's goroutine, at most once per step in each run.
+	//
+	// It is also called at the end of a run whose handler has ignored an error that leaves its last step unfinished.
 	StepBlocked func(ctx context.Context, kind string, err error)
 }
 

@@ -109,7 +109,7 @@ func (c *Client) supervise(ctx context.Context, op *Op) (ended *Op, err error) {
 	if errors.Is(err, errLeftBehind) {
 		ended, spare.called = &spare, true
 	} else {
-		result, err = op.gate.overrule(result, err)
+		result, err = op.overrule(ctx, result, err)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = ended.interrupted(context.Cause(ctx), err)

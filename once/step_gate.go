@@ -48,6 +48,7 @@ const (
 	adviceAfterError = "return a step's error at once. Give each independent item its own operation, and enqueue a " +
 		"notice as another operation. Enqueue a fallback only in OnFailure, after the provider's definite refusal"
 	adviceOneAtATime = "call steps one after another from the handler itself, or give each its own operation"
+	adviceOptional   = "return the error. If the step is optional, enqueue it in OnCommit as a separate operation"
 )
 
 var errStepPanicked = errors.New("a step has panicked")
@@ -142,35 +143,45 @@ func (g *stepGate) close(ctx context.Context, giveUp <-chan struct{}) bool {
 }
 
 // overrule takes what the handler has returned, and returns what the run ends with.
-func (g *stepGate) overrule(result any, cause error) (any, error) {
+func (op *Op) overrule(ctx context.Context, result any, cause error) (any, error) {
+	g := op.gate
 	g.mu.Lock()
-	defer g.mu.Unlock()
+	step, failure, verdict := g.latest, g.failure, g.verdict
+	g.mu.Unlock()
 	switch {
-	case g.verdict != nil:
-		return nil, g.verdict
-	case cause == nil && g.failure.err != nil && g.failure.outcome == "":
-		return nil, g.failure.err // the handler has ignored an error that leaves its last step unfinished
-	case cause == nil && g.failure.abandoned && g.failure.outcome == Canceled:
-		return nil, g.failure.err // success would run OnCommit for an effect that an operator has prevented
+	case verdict != nil:
+		return nil, verdict
+	case cause == nil && failure.err != nil && failure.outcome == "":
+		op.reportMisuse(ctx, "step error ignored", fmt.Errorf(
+			"the handler ignored the error of the step %q (%v), but cannot succeed until that step has finished; %s",
+			stepName(step), failure.err, adviceOptional))
+		return nil, failure.err
+	case cause == nil && failure.abandoned && failure.outcome == Canceled:
+		return nil, failure.err // success would run OnCommit for an effect that an operator has prevented
 	}
 	return result, cause
 }
 
-// reportBlocked logs a blocked step and calls Hooks.StepBlocked, unless this run has already reported that step.
+// reportBlocked reports a blocked step, unless this run has already reported that step.
 func (op *Op) reportBlocked(ctx context.Context, step string, err error) {
-	g, config := op.gate, &op.client.config
+	g := op.gate
 	g.mu.Lock()
 	isNew := !slices.Contains(g.blocked, step)
 	if isNew {
 		g.blocked = append(g.blocked, step)
 	}
 	g.mu.Unlock()
-	if !isNew {
-		return
+	if isNew {
+		op.reportMisuse(ctx, "step blocked", err)
 	}
-	config.Logger.WarnContext(ctx, "step blocked", "kind", g.kind, "op_key", op.lease.key, "error", err)
+}
+
+// reportMisuse logs a handler's misuse of a step, and calls Hooks.StepBlocked.
+func (op *Op) reportMisuse(ctx context.Context, message string, err error) {
+	config := &op.client.config
+	config.Logger.WarnContext(ctx, message, "kind", op.gate.kind, "op_key", op.lease.key, "error", err)
 	if config.Hooks.StepBlocked != nil {
-		config.Hooks.StepBlocked(ctx, g.kind, err)
+		config.Hooks.StepBlocked(ctx, op.gate.kind, err)
 	}
 }
 

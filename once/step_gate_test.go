@@ -123,6 +123,20 @@ func TestSteps_ABlockedStepIsLogged(t *testing.T) {
 	require.Regexp(t, `^.*WARN msg="step blocked".*`+string(lease.Key)+`.*remind.*charge.*\n$`, log.String())
 }
 
+func TestSteps_AnIgnoredErrorIsLoggedUnlessItIsFinal(t *testing.T) {
+	var log strings.Builder
+	f := optest.New(t)
+	config := f.Config()
+	config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	f.Client = once.NewClient(f.Pool, &config)
+	for name, err := range map[string]error{"track": io.EOF, "charge": once.Decline(io.EOF)} {
+		lease := f.Lease(f.Enqueue(name))
+		require.Error(t, callStep(ctx, lease.Op, name, func() error { return err }))
+		require.NoError(t, lease.Finish(ctx, "", nil))
+	}
+	require.Regexp(t, `^.*WARN msg="step error ignored".*track.*EOF.*separate operation.*\n$`, log.String())
+}
+
 // Version 0.4.0 let a loop go on after a rate limit, and so recorded later steps without the one that was refused.
 func TestSteps_RecordedAfterAnErrorFinishWithConsent(t *testing.T) {
 	var sent string

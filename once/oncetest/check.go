@@ -28,10 +28,11 @@ type summary struct {
 // isMistake reports whether an operation is stuck because of its handler's code, which no operator can fix.
 func isMistake(reason once.Reason) bool { return strings.HasPrefix(string(reason), "invalid_") }
 
-const causeBlockedStep = `A step begins before the previous one has succeeded. See "Several steps" in the guide.`
+const causeBlockedStep = `The handler goes on before a step has succeeded. See "Several steps" in the guide.`
 
 // noteBlocked is the client's Hooks.StepBlocked. It remembers the first step that the library has refused to begin
-// because the previous step had not succeeded. checkBlocked then fails the subtest.
+// because the previous step had not succeeded, or whose error the handler has ignored. checkBlocked then fails the
+// subtest.
 //
 // The subtest fails even if a retry sends the step later, because not every blocked step gets that chance. A step that
 // the handler calls only after an error, such as a failure notice, is blocked every time.
@@ -39,7 +40,7 @@ func (e *Env) noteBlocked(_ context.Context, kind string, err error) {
 	e.blocked.CompareAndSwap(nil, new(fmt.Sprintf("in a %s operation, %v", kind, err)))
 }
 
-// checkBlocked fails a subtest in which a step was blocked.
+// checkBlocked fails a subtest in which a step was blocked or its error was ignored.
 func (e *Env) checkBlocked() {
 	e.t.Helper()
 	if explanation := e.blocked.Load(); explanation != nil {

@@ -70,7 +70,7 @@ type Env struct {
 	beforeRestore  string // for the failure report: the operations' timelines just before the latest restore
 
 	effectsBeforeRestore []Effect
-	blocked              atomic.Pointer[string] // explains the first step that was blocked
+	blocked              atomic.Pointer[string] // explains the first step that was misused; see noteBlocked
 }
 
 // New returns an environment that is removed when the test ends.

@@ -96,6 +96,12 @@ var mistakesInErrors = []mistake{
 		}
 		s.assert = func() {}
 	}},
+	{"optional last step", "drop POST payouts", "as a separate operation", func(s *service) {
+		s.handle = func(ctx context.Context, op *once.Op, p payout) (string, error) {
+			_, _ = s.pay(ctx, op, p)
+			return "", nil
+		}
+	}},
 	{"Decline on any status but 200", "500 after POST payouts", "payout declined", func(s *service) {
 		s.respond = func(status int, err error) error {
 			if err == nil && status != http.StatusOK {

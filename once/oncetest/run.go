@@ -64,7 +64,8 @@ import (
 // delay a repeated request. A fault can make SyncAndWait return an error, so do not assert on the response of a page
 // that calls it. Assert after Do on the data that your Sync handler has stored.
 //
-// A subtest fails if a step is blocked, as when a handler goes on after another step's error; see once.Call.
+// A subtest fails if a step is blocked, as when a handler goes on after another step's error; see once.Call. It also
+// fails if a handler returns success although its last step is unfinished.
 //
 // If a fault makes an operation stuck, Run retries it as an operator would. It never retries one whose key has expired.
 // Stopping there is safe, so the subtest passes. If the operation must also finish, assert that on your own tables.
