@@ -155,7 +155,7 @@ func New(secretKey, installation string, config *Config) (*Client, error) {
 	switch {
 	case installation == "":
 		return nil, errors.New(`oncestripe: the installation is empty; name this service and its database, such as ` +
-			`"billing-prod", or pass NoInstallation if it has already used version 0.3.0 without one`)
+			`"billing-prod"`)
 	case Redact(installation) != installation:
 		return nil, errors.New("oncestripe: the installation is a secret; pass the API key first")
 	case installation == NoInstallation:

@@ -233,7 +233,7 @@ func TestClient_RefusesASecondCallThatWouldGetTheFirstResult(t *testing.T) {
 
 func TestNew_RequiresAnInstallation(t *testing.T) {
 	_, err := New("sk_test_a", "", nil)
-	require.ErrorContains(t, err, "NoInstallation")
+	require.ErrorContains(t, err, "the installation is empty")
 	_, err = New("prod", "sk_test_a", nil)
 	require.ErrorContains(t, err, "pass the API key first")
 }
