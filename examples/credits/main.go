@@ -4,7 +4,6 @@ package main
 import (
 	"context"
 	"database/sql"
-	_ "embed"
 	"errors"
 	"log"
 	"net/http"
@@ -26,9 +25,6 @@ import (
 	"once/oncestripe"
 )
 
-//go:embed schema.sql
-var schema string
-
 const address = "127.0.0.1:8090"
 
 type service struct {
@@ -48,7 +44,7 @@ func main() {
 	check(err)
 	db, err := gorm.Open(postgres.New(postgres.Config{Conn: stdlib.OpenDBFromPool(pool)}))
 	check(err)
-	check(errors.Join(db.Exec(schema).Error, oncemigrate.Up(ctx, pool, "")))
+	check(errors.Join(applySchema(ctx, pool, schema), oncemigrate.Up(ctx, pool, "")))
 	secretKey := os.Getenv("STRIPE_SECRET_KEY")
 	payments, err := oncestripe.New(secretKey, os.Getenv("INSTALLATION"), &oncestripe.Config{
 		AllowReadBack: os.Getenv("ALLOW_READ_BACK") == "true", // lets a new route act on past events
