@@ -98,6 +98,17 @@ func TestCreate_NeedsConsentOnceAnUnknownRequestsKeyMayHaveExpired(t *testing.T)
 	require.Len(t, s.sim.Transfers(), 1)
 }
 
+func TestCreate_KeepsItsKeyAfterAnErrorThatIsNotStored(t *testing.T) {
+	s := creating(t, transferOf(500))
+	s.sim.TopUp(2000, "usd")
+	for _, fault := range []string{"error_500_without_effect", "rate_limit"} {
+		s.sim.FailNext(createTransfer, fault)
+		s.run()
+	}
+	require.Equal(t, once.Waiting, s.run().State)
+	require.Empty(t, s.sim.Transfers(), "the first request may still create one")
+}
+
 func TestCreate_NeedsNoConsentAfterRequestsThatWereNotExecuted(t *testing.T) {
 	s := creating(t, transferOf(500))
 	s.sim.TopUp(500, "usd")

@@ -149,6 +149,20 @@ func TestRefund_IsNotAbandonedAfterA500(t *testing.T) {
 	require.Equal(t, once.Canceled, s.operate(onceadmin.Commands.Abandon, s.consent()).Outcome)
 }
 
+// A later refund of the payment removes this refund's marker, so a missing marker does not mean that nothing was sent.
+func TestRefund_IsFoundAfterARestoreWithoutItsMarker(t *testing.T) {
+	t.Parallel()
+	s := start(t, paid, refund500)
+	backup := s.Backup()
+	require.True(t, s.run().Succeeded())
+	s.setMetadata(map[string]string{markerName(string(s.key)): ""})
+
+	s.Restore(backup)
+	s.Advance(48 * time.Hour)
+	require.True(t, s.run().Succeeded())
+	require.Len(t, s.sim.Refunds(), 1)
+}
+
 func TestRefund_StaysAbandonedAfterARestore(t *testing.T) {
 	t.Parallel()
 	s := start(t, paid, refund500)

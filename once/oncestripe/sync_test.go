@@ -111,6 +111,27 @@ func TestSync_DoesNotCommitAReadThatAnotherHasOvertaken(t *testing.T) {
 	require.EqualValues(t, 2, m.reads.Load(), "the second read covers the first event")
 }
 
+// If reads were numbered, the read after the failover would get the number that the slow read has noted.
+func TestSync_DoesNotCommitAReadThatIsOvertakenAfterAFailover(t *testing.T) {
+	m := newMirror(t)
+	m.change("trialing")
+	m.deliver()
+	m.runPending()
+
+	m.reads.Store(0)
+	m.afterRead = func() {
+		m.Exec(`DELETE FROM once_stripe_syncs`) // the failover loses the first read, but keeps the slow read's lease
+		m.start()
+		m.change("canceled")
+		m.deliver()
+		m.runPending()
+	}
+	m.change("active")
+	m.deliver()
+	m.runPending()
+	m.requireCopy("canceled")
+}
+
 func TestSync_ReadsAgainForAnEventThatArrivesDuringARead(t *testing.T) {
 	m := newMirror(t)
 	m.afterRead = func() {
