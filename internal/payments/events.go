@@ -85,13 +85,14 @@ func (s *Events) Receive(ctx context.Context, e stripe.Event) error {
 	return err
 }
 
-// ReceiveFrom is like Receive, for any source. stored is false if the event is redundant.
-func (s *Events) ReceiveFrom(ctx context.Context, source string, e stripe.Event) (stored bool, err error) {
+// ReceiveFrom is like Receive, for any source. relevant is false if the event is redundant, or names no payment of this
+// installation.
+func (s *Events) ReceiveFrom(ctx context.Context, source string, e stripe.Event) (relevant bool, err error) {
 	if redundant, err := s.isRedundant(ctx, e); redundant || err != nil {
 		return false, err
 	}
-	err = s.store(ctx, source, e)
-	return err == nil, err
+	result, err := s.store(ctx, source, e)
+	return err == nil && !result.Ignored, err
 }
 
 // isRedundant reports whether e needs no sync and can be dropped, like all three events of an ordinary payment.
@@ -129,7 +130,7 @@ func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error
 }
 
 // store records e as an operation, in one transaction with the sync that it requests.
-func (s *Events) store(ctx context.Context, source string, e stripe.Event) error {
+func (s *Events) store(ctx context.Context, source string, e stripe.Event) (EventResult, error) {
 	if e.VersionMismatch() {
 		s.log.ErrorContext(ctx, "Stripe webhook endpoint uses the wrong API version",
 			"event", e.ID, "api_version", e.APIVersion, "expected", stripe.APIVersion)
@@ -149,9 +150,9 @@ func (s *Events) store(ctx context.Context, source string, e stripe.Event) error
 
 	// The event is parked already, or is a known one from an endpoint with another API version.
 	if errors.Is(err, once.ErrInFlight) && run.Key != "" || errors.Is(err, once.ErrFingerprint) {
-		return nil
+		return run.Value, nil
 	}
-	return err
+	return run.Value, err
 }
 
 // apply requests the sync that e calls for. It returns once.ErrNotFound if e is ours, but matches no charge and no known

@@ -43,11 +43,11 @@ func stripeWebhook(secrets []string, installationID string, d Deps) httpx.Handle
 			return apperr.New(apperr.Malformed, "The body must be a JSON object.").WithCause(err)
 		}
 
-		stored, err := d.Events.ReceiveFrom(c.Request.Context(), opstore.SourceWebhook, event)
+		relevant, err := d.Events.ReceiveFrom(c.Request.Context(), opstore.SourceWebhook, event)
 		if err != nil {
 			return err
 		}
-		if stored {
+		if relevant {
 			d.Wake()
 		}
 		c.JSON(http.StatusOK, gin.H{"received": event.ID})

@@ -54,8 +54,9 @@ func (r *Reconciler) receiveEvents(
 }
 
 // receiveIfMissed stores an event unless it is redundant or has an operation, on which it would count a replay.
-// A webhook that arrives later is a duplicate.
-func (r *Reconciler) receiveIfMissed(ctx context.Context, e stripe.Event) (stored bool, _ error) {
+// A webhook that arrives later is a duplicate. The event of another installation or application is stored, but does not
+// count as missed.
+func (r *Reconciler) receiveIfMissed(ctx context.Context, e stripe.Event) (missed bool, _ error) {
 	key, err := payments.EventKey(e.ID)
 	if err != nil {
 		return false, err
@@ -64,8 +65,8 @@ func (r *Reconciler) receiveIfMissed(ctx context.Context, e stripe.Event) (store
 	if err != nil || known[key] {
 		return false, err
 	}
-	if stored, err = r.events.ReceiveFrom(ctx, opstore.SourceReconcile, e); stored {
+	if missed, err = r.events.ReceiveFrom(ctx, opstore.SourceReconcile, e); missed {
 		r.log.WarnContext(ctx, "fetched a Stripe event that no webhook delivered", "event", e.ID)
 	}
-	return stored, err
+	return missed, err
 }

@@ -37,3 +37,19 @@ func TestRun_FetchesEventsAgainAfterRestore(t *testing.T) {
 	restore()
 	require.ElementsMatch(t, erased, run(f).Missed)
 }
+
+func TestRun_DoesNotCountForeignEventsAsMissed(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	f.PayInStripe("metadata[installation]=smoke-test")
+	f.PayInStripe("metadata[installation]=") // another application
+
+	report := run(f)
+	require.Positive(t, report.Events)
+	require.Empty(t, report.Missed)
+	require.NotContains(t, f.Logs.String(), "level=WARN")
+
+	ours := decline(f)
+	require.ElementsMatch(t, ours, run(f).Missed)
+	require.Contains(t, f.Logs.String(), "level=WARN")
+}

@@ -18,7 +18,7 @@ type Report struct {
 	Events   int       `json:"events"`   // events read
 
 	// Workers bring these up to date.
-	Missed   []string `json:"missed"`   // events that no webhook had delivered, except redundant ones
+	Missed   []string `json:"missed"`   // our events that no webhook had delivered, except redundant ones
 	Charges  []string `json:"charges"`  // PaymentIntents whose charge or authorization is out of date
 	Refunds  []string `json:"refunds"`  // PaymentIntents whose refunds are out of date
 	Disputes []string `json:"disputes"` // disputes that are out of date
