@@ -224,7 +224,7 @@ func Stop(processes ...*Process) {
 
 // CleanEnv returns this process's environment without the settings of a real deployment.
 func CleanEnv() []string {
-	prefixes := []string{"SHOP_", "STRIPE_", "MAIL_", "RESEND_", "PG", "DATABASE_URL=", "SMTP_URL="}
+	prefixes := []string{"SHOP_", "STRIPE_", "MAIL_", "RESEND_", "PG", "DATABASE_", "SMTP_"}
 	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
 	})
