@@ -10,7 +10,7 @@ export GOFLAGS += -tags=nomsgpack
 
 .DEFAULT_GOAL := help
 .PHONY: help demo build bin/shop bin/shopdev test test-slow test-all test-examples lint generate verify bench fuzz
-.PHONY: rename release clean
+.PHONY: sandbox rename release clean
 
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -19,6 +19,11 @@ demo: ## Run the shop locally with simulators (ARGS=--fresh resets its data)
 	@sh scripts/setup.sh demo
 	@$(MAKE) --no-print-directory bin/shopdev
 	@exec bin/shopdev demo $(ARGS)
+
+sandbox: ## Run the shop against a Stripe test account (set STRIPE_SECRET_KEY and STRIPE_PUBLISHABLE_KEY)
+	@sh scripts/setup.sh demo
+	@$(MAKE) --no-print-directory bin/shopdev
+	@exec bin/shopdev sandbox $(ARGS)
 
 build: bin/shop bin/shopdev ## Build bin/shop (production) and bin/shopdev (with the demo, simulators and test tools)
 

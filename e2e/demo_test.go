@@ -33,7 +33,8 @@ type ready struct {
 // demo controls a `shopdev demo` process. It can be restarted on the same data.
 type demo struct {
 	dir, data, addr string
-	samples         bool // omit --empty
+	samples         bool     // omit --empty
+	sandboxEnv      []string // if set, run `shopdev sandbox` with these variables
 	*run
 }
 
@@ -94,7 +95,9 @@ func (d *demo) launch(flags ...string) error {
 
 	cmd := exec.Command(binary, "demo", "--data", d.data, "--addr", d.addr, "--ready-file", d.readyFile())
 	cmd.Args = append(cmd.Args, flags...)
-	if !d.samples {
+	if d.sandboxEnv != nil {
+		cmd.Args[1] = "sandbox"
+	} else if !d.samples {
 		cmd.Args = append(cmd.Args, "--empty")
 	}
 	cmd.Stdout, cmd.Stderr = out, out
@@ -104,6 +107,7 @@ func (d *demo) launch(flags ...string) error {
 		"SHOP_LEASE=8s",          // outlasts a stall of a few seconds
 		"STRIPE_TIMEOUT=55s",     // tests hold requests open
 	)
+	cmd.Env = append(cmd.Env, d.sandboxEnv...)
 	if _, err := cmd.StdinPipe(); err != nil {
 		return err
 	}

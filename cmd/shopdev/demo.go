@@ -42,6 +42,45 @@ func (c *demoCmd) Run(ctx context.Context, e *cli.Env) error {
 	})
 }
 
+type sandboxCmd struct {
+	Data      string `default:".sandbox" help:"Data directory."`
+	Addr      string `default:"127.0.0.1:8080" help:"Listen address. If the port is in use, the next free one is used."`
+	Fresh     bool   `help:"Delete the data of earlier runs."`
+	Smoke     bool   `default:"true" negatable:"" help:"Run doctor --smoke first."`
+	ReadyFile string `type:"path" placeholder:"PATH" help:"Write the sandbox's URLs here, as JSON, once it is ready."`
+	pgBinFlag
+	app.CatalogConfig
+}
+
+func (*sandboxCmd) Help() string {
+	return "Reads STRIPE_SECRET_KEY and STRIPE_PUBLISHABLE_KEY from the environment, and STRIPE_WEBHOOK_SECRET and " +
+		"STRIPE_API_BASE if they are set."
+}
+
+func (c *sandboxCmd) Run(ctx context.Context, e *cli.Env) error {
+	// These settings have no flags, because other users of the machine can read a command line.
+	var env struct {
+		SecretKey      string `env:"STRIPE_SECRET_KEY"`
+		PublishableKey string `env:"STRIPE_PUBLISHABLE_KEY"`
+		WebhookSecret  string `env:"STRIPE_WEBHOOK_SECRET"`
+		APIBase        string `env:"STRIPE_API_BASE"`
+	}
+	if err := cli.LoadSettings(&env); err != nil {
+		return err
+	}
+	sandbox := &demo.Sandbox{
+		SecretKey: env.SecretKey, PublishableKey: env.PublishableKey, WebhookSecret: env.WebhookSecret,
+		APIBase: env.APIBase, Smoke: c.Smoke,
+	}
+	if err := errors.Join(sandbox.Validate(), app.CheckOptionalOrigin("STRIPE_API_BASE", env.APIBase)); err != nil {
+		return err
+	}
+	return demo.Run(ctx, demo.Config{
+		Executable: e.Executable, Sandbox: sandbox, DataDir: c.Data, Addr: c.Addr, Currency: c.Currency, PGBin: c.PGBin,
+		ReadyFile: c.ReadyFile, Fresh: c.Fresh, Out: e.Stdout,
+	})
+}
+
 type stripeSimCmd struct {
 	Addr          string `env:"STRIPE_SIM_ADDR" default:"127.0.0.1:8081" help:"Listen address."`
 	PublicURL     string `env:"STRIPE_SIM_URL" placeholder:"URL" help:"Origin for browsers. Defaults to the request's."`

@@ -15,6 +15,7 @@ type commands struct {
 	Shop cli.Commands[webCmd, workerCmd, migrateCmd, verifyCmd] `embed:""`
 
 	Demo      demoCmd      `cmd:"" group:"Develop" help:"Run the shop locally, with PostgreSQL and simulators."`
+	Sandbox   sandboxCmd   `cmd:"" group:"Develop" help:"Run the shop locally, against a Stripe test account."`
 	StripeSim stripeSimCmd `cmd:"" group:"Develop" help:"Run the Stripe simulator."`
 	MailSim   mailSimCmd   `cmd:"" group:"Develop" help:"Run the mail simulator."`
 	Lab       labCmd       `cmd:"" group:"Develop" help:"Compare naive and idempotent processing."`

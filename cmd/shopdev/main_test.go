@@ -107,6 +107,29 @@ func TestCommands_RefuseLiveKeys(t *testing.T) {
 	}
 }
 
+func TestSandbox_RefusesBadInputAndChangesNothing(t *testing.T) {
+	dir := t.TempDir()
+	journal := filepath.Join(dir, "stripe.journal")
+	require.NoError(t, os.WriteFile(journal, nil, 0o600))
+	for _, c := range []struct{ secret, publishable, base, want string }{
+		{"", "pk_test_x", "", "set STRIPE_SECRET_KEY"},
+		{"sk_test_…", "pk_test_…", "", "set STRIPE_SECRET_KEY"},
+		{"sk_test_hunter2\n", "pk_test_x", "", "set STRIPE_SECRET_KEY"},
+		{"sk_test_hunter2", "", "", "set STRIPE_PUBLISHABLE_KEY"},
+		{"sk_test_hunter2", "sk_test_hunter2", "", "set STRIPE_PUBLISHABLE_KEY"},
+		{"sk_test_hunter2", "pk_test_x", "http://127.0.0.1:1", "unset STRIPE_API_BASE"},
+		{"sk_test_hunter2", "pk_test_x", "", "has the demo's data"},
+	} {
+		t.Setenv("STRIPE_SECRET_KEY", c.secret)
+		t.Setenv("STRIPE_PUBLISHABLE_KEY", c.publishable)
+		t.Setenv("STRIPE_API_BASE", c.base)
+		output := run(t, shopdev, 1, "sandbox --fresh --data "+dir)
+		require.Contains(t, output, c.want)
+		require.NotContains(t, output, "hunter2")
+		require.FileExists(t, journal)
+	}
+}
+
 // The rules of shop still apply to the commands that shopdev extends.
 func TestSettings_RejectInvalidValues(t *testing.T) {
 	setValidEnv(t)

@@ -84,6 +84,6 @@ func (*doctorCmd) Help() string {
 
 func (c *doctorCmd) Run(ctx context.Context, e *Env) error {
 	params := app.DoctorParams{Timeout: c.Timeout, Smoke: c.Smoke}
-	params.ConfigErr = errors.Join(loadSettings(&params.Config), loadSettings(&app.WorkerConfig{}))
+	params.ConfigErr = errors.Join(LoadSettings(&params.Config), LoadSettings(&app.WorkerConfig{}))
 	return app.Doctor(ctx, params, e.Stdout)
 }

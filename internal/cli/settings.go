@@ -35,9 +35,9 @@ func resolveFile(_ *kong.Context, _ *kong.Path, flag *kong.Flag) (any, error) {
 	return nil, nil
 }
 
-// loadSettings fills the struct that config points to from the environment. Unlike the parser, it continues after an
+// LoadSettings fills the struct that config points to from the environment. Unlike the parser, it continues after an
 // invalid setting, and joins the errors.
-func loadSettings(config any) error {
+func LoadSettings(config any) error {
 	var errs []error
 	for _, flag := range kong.Must(config).Model.Flags {
 		if err := loadSetting(flag); err != nil {

@@ -17,7 +17,7 @@ var Shop = Program{
 
 // What shopdev adds: commands, and settings of web, worker and verify.
 var (
-	devCommands = []string{"demo", "stripe-sim", "mail-sim", "lab", "torture", "seed", "bench"}
+	devCommands = []string{"demo", "sandbox", "stripe-sim", "mail-sim", "lab", "torture", "seed", "bench"}
 	devSettings = []string{
 		"SHOP_DEMO", "SHOP_DEV", "SHOP_FAULTS_DIR", "SHOP_INBOX_URL", "SHOP_LOCAL_DEMO", "SHOP_SIGN_IN_TOKEN",
 	}

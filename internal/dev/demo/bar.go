@@ -16,7 +16,7 @@ import (
 
 // barEnv returns the setting that adds the demo bar to a simulator's pages.
 func (d *demo) barEnv(ctx context.Context, current lab.Section) string {
-	links := lab.BarLinks{ShopURL: d.web.URL(), InboxURL: d.mailSim.URL(), StripeURL: d.stripeSim.URL()}
+	links := lab.BarLinks{ShopURL: d.web.URL(), InboxURL: d.mailSim.URL(), StripeURL: d.stripeURL()}
 	if d.Faults {
 		links.LabURL = d.web.URL() + "/lab"
 	}

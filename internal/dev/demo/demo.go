@@ -2,7 +2,7 @@
 //
 // [Run] starts a private PostgreSQL server, the Stripe and mail simulators, a web server and two workers. Each is a
 // separate process and restarts when it is killed. Data is kept between runs. A demo without orders places
-// sample orders through the storefront.
+// sample orders through the storefront. With a [Sandbox], a Stripe test account replaces the Stripe simulator.
 package demo
 
 import (
@@ -25,6 +25,7 @@ import (
 type Config struct {
 	Executable string    // the shopdev binary
 	Production string    // optional shop binary for migrate, web and the workers; implies Empty and no Faults
+	Sandbox    *Sandbox  // optional Stripe test account; implies Empty and no Faults
 	DataDir    string    // for the database, journals, keys and logs
 	Addr       string    // of the web server; other processes use the next free ports, or random ones for port 0
 	Currency   string    // of the catalog
@@ -42,13 +43,15 @@ type demo struct {
 	keys     keys
 	postgres *supervisor.Postgres
 
+	smokeResult string // of a sandbox, for the banner
+
 	// The second worker takes over while the first is frozen.
 	web, worker, worker2, stripeSim, mailSim *supervisor.Process
 }
 
 // Run runs the demo until ctx is canceled and then stops every process. Cancellation is not an error.
 func Run(ctx context.Context, c Config) (err error) {
-	if c.Production != "" {
+	if c.Production != "" || c.Sandbox != nil {
 		c.Empty, c.Faults = true, false
 	}
 	d := &demo{Config: c}
@@ -83,6 +86,9 @@ func (d *demo) serve(ctx context.Context) error {
 	defer feed.close()
 
 	env := append(d.connectionEnv(), "SHOP_INBOX_URL="+d.mailSim.URL(), "SHOP_API_KEY="+d.keys.API)
+	if d.Sandbox == nil {
+		env = append(env, "STRIPE_SECRET_KEY="+d.keys.StripeSecret)
+	}
 	if err := writeEnvFile(d.path("env"), env); err != nil {
 		return err
 	}
@@ -114,9 +120,12 @@ func (d *demo) printBanner() {
   Dashboard   %s
   Stripe      %s
   Inbox       %s
-`, d.web.URL(), d.signInURL(), d.stripeSim.URL(), d.mailSim.URL())
+`, d.web.URL(), d.signInURL(), d.stripePage(), d.mailSim.URL())
 	if d.Faults {
 		fmt.Fprintf(d.Out, "  Lab         %s/lab\n", d.web.URL())
+	}
+	if d.Sandbox != nil {
+		d.printSandboxNotes()
 	}
 
 	fmt.Fprintf(d.Out, "\n  Data        %s\n", d.DataDir)

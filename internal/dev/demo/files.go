@@ -18,6 +18,9 @@ func (d *demo) prepareDataDir() (err error) {
 	if d.DataDir, err = filepath.Abs(d.DataDir); err != nil {
 		return fmt.Errorf("resolving the data directory: %w", err)
 	}
+	if _, err := os.Stat(d.path("stripe.journal")); err == nil && d.Sandbox != nil {
+		return fmt.Errorf("%s has the demo's data; choose another directory with --data", d.DataDir)
+	}
 	if d.Fresh {
 		if err := d.removeData(); err != nil {
 			return fmt.Errorf("deleting the demo's data: %w", err)
@@ -27,6 +30,10 @@ func (d *demo) prepareDataDir() (err error) {
 		return fmt.Errorf("creating the data directory: %w", err)
 	}
 	d.keys, err = loadOrCreateKeys(d.path("keys.json"))
+	if s := d.Sandbox; s != nil { // only in memory: the file keeps the generated keys
+		d.keys.StripeSecret, d.keys.StripePublishable = s.SecretKey, s.PublishableKey
+		d.keys.WebhookSecret = s.WebhookSecret
+	}
 	return err
 }
 
@@ -83,7 +90,7 @@ func (d *demo) writeReadyFile() error {
 		"admin_login_url": d.signInURL(),
 		"api_url":         d.web.URL() + "/api/v1",
 		"api_key":         d.keys.API,
-		"stripe_url":      d.stripeSim.URL(),
+		"stripe_url":      d.stripePage(),
 		"inbox_url":       d.mailSim.URL(),
 		"database_url":    d.databaseURL(),
 	})

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -29,27 +30,36 @@ func (d *demo) startProcesses(ctx context.Context) error {
 	d.web, d.worker, d.worker2 = d.newProcess("web"), d.newProcess("worker"), d.newProcess("worker-2")
 	d.stripeSim, d.mailSim = d.newProcess("stripe-sim"), d.newProcess("mail-sim")
 	d.stripeSim.Executable, d.mailSim.Executable = d.Executable, d.Executable
-	// The mail simulator has two ports: HTTP and SMTP.
-	if err := d.reservePorts(d.web, d.stripeSim, d.mailSim, d.mailSim, d.worker, d.worker2); err != nil {
+	simulators := []*supervisor.Process{d.stripeSim, d.mailSim}
+	if d.Sandbox != nil {
+		simulators = []*supervisor.Process{d.mailSim}
+	}
+	listeners := append([]*supervisor.Process{d.web}, simulators...)
+	// The mail simulator has a second port, for SMTP.
+	if err := d.reservePorts(append(listeners, d.mailSim, d.worker, d.worker2)...); err != nil {
 		return err
 	}
 
-	webhookSecret := "STRIPE_WEBHOOK_SECRET=" + d.keys.WebhookSecret
-	d.stripeSim.Start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+d.stripeSim.URL(),
-		"STRIPE_SIM_JOURNAL="+d.path("stripe.journal"),
-		"STRIPE_SIM_WEBHOOK="+d.web.URL()+"/webhooks/stripe", webhookSecret, d.barEnv(ctx, lab.SectionStripe))
+	if d.Sandbox == nil {
+		d.stripeSim.Start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+d.stripeSim.URL(),
+			"STRIPE_SIM_JOURNAL="+d.path("stripe.journal"), "STRIPE_SIM_WEBHOOK="+d.web.URL()+"/webhooks/stripe",
+			"STRIPE_WEBHOOK_SECRET="+d.keys.WebhookSecret, d.barEnv(ctx, lab.SectionStripe))
+	}
 	d.mailSim.Start("mail-sim", "MAIL_SIM_ADDR=fd:3", "MAIL_SIM_SMTP_ADDR=fd:4", "MAIL_SIM_URL="+d.mailSim.URL(),
 		"MAIL_SIM_JOURNAL="+d.path("mail.journal"), d.barEnv(ctx, lab.SectionInbox))
 	if err := d.migrate(ctx); err != nil {
 		return err
 	}
+	if d.Sandbox != nil {
+		if err := d.checkSandbox(ctx); err != nil {
+			return err
+		}
+	}
 
-	d.web.Start("web", append(d.shopEnv(), "SHOP_ADDR=fd:3", "SHOP_API_KEY="+d.keys.API, webhookSecret,
-		"SHOP_TRUSTED_PROXIES=127.0.0.1,::1", // so that visitors through a local tunnel are rate limited
-	)...)
+	d.web.Start("web", append(d.webEnv(), "SHOP_ADDR=fd:3")...)
 	workerEnv := append(d.shopEnv(), "SHOP_WORKER_ADDR=fd:3")
 	d.worker.Start("worker", workerEnv...)
-	for _, p := range []*supervisor.Process{d.web, d.worker, d.stripeSim, d.mailSim} {
+	for _, p := range append(listeners, d.worker) {
 		if err := p.WaitReady(ctx, startTimeout); err != nil {
 			return err
 		}
@@ -103,19 +113,34 @@ func (d *demo) reservePorts(processes ...*supervisor.Process) error {
 	return nil
 }
 
-func (d *demo) migrate(ctx context.Context) error {
-	cmd := exec.CommandContext(ctx, d.shopBinary(), "migrate", "--seed")
-	cmd.Env = append(supervisor.CleanEnv(),
-		"DATABASE_URL="+d.databaseURL(), "SHOP_CURRENCY="+d.Currency, "SHOP_EXIT_ON_EOF=stdin")
+// command returns a one-off shop command. When ctx is canceled, it gets time to clean up.
+func (d *demo) command(ctx context.Context, env []string, args ...string) (*exec.Cmd, error) {
+	cmd := exec.CommandContext(ctx, d.shopBinary(), args...)
+	cmd.Env = slices.Concat(supervisor.CleanEnv(), env, []string{"SHOP_EXIT_ON_EOF=stdin"})
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = 15 * time.Second
 	// The pipe closes if the demo is killed, which stops the command.
 	if _, err := cmd.StdinPipe(); err != nil {
-		return fmt.Errorf("opening stdin of shop migrate: %w", err)
+		return nil, fmt.Errorf("opening stdin of shop %s: %w", args[0], err)
+	}
+	return cmd, nil
+}
+
+func (d *demo) migrate(ctx context.Context) error {
+	env := []string{"DATABASE_URL=" + d.databaseURL(), "SHOP_CURRENCY=" + d.Currency}
+	cmd, err := d.command(ctx, env, "migrate", "--seed")
+	if err != nil {
+		return err
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		if d.hasIncompatibleSchema(ctx) {
-			return fmt.Errorf("the demo's data in %s is from a version with a different schema and cannot be "+
-				"upgraded. To delete it and start over, run make demo ARGS=--fresh (or shopdev demo --fresh)",
-				d.DataDir)
+			name := "demo"
+			if d.Sandbox != nil {
+				name = "sandbox"
+			}
+			return fmt.Errorf("the %s's data in %s is from a version with a different schema and cannot be "+
+				"upgraded. To delete it and start over, run make %[1]s ARGS=--fresh (or shopdev %[1]s --fresh)",
+				name, d.DataDir)
 		}
 		return fmt.Errorf("running shop migrate: %w\n%s", err, out)
 	}
@@ -132,13 +157,12 @@ func (d *demo) hasIncompatibleSchema(ctx context.Context) bool {
 	return errors.Is(err, migrations.ErrIncompatible) || errors.Is(err, migrations.ErrBeforeBaseline)
 }
 
-// connectionEnv returns the settings that connect any shop command to the demo.
+// connectionEnv returns the settings that connect any shop command to the demo, except for the Stripe secret key.
 func (d *demo) connectionEnv() []string {
 	return []string{
 		"DATABASE_URL=" + d.databaseURL(),
-		"STRIPE_SECRET_KEY=" + d.keys.StripeSecret,
 		"STRIPE_PUBLISHABLE_KEY=" + d.keys.StripePublishable,
-		"STRIPE_API_BASE=" + d.stripeSim.URL(),
+		"STRIPE_API_BASE=" + d.stripeURL(),
 		"SMTP_URL=smtp://" + d.mailSim.Addr(1),
 		"SHOP_URL=" + d.web.URL(),
 		"SHOP_SECRETS_KEY=" + d.keys.Secrets,
@@ -147,10 +171,14 @@ func (d *demo) connectionEnv() []string {
 
 // shopEnv returns the settings that the web server and workers share.
 func (d *demo) shopEnv() []string {
-	env := append(d.connectionEnv(), "SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
+	env := append(d.connectionEnv(), "STRIPE_SECRET_KEY="+d.keys.StripeSecret,
+		"SHOP_WEBHOOK_ALLOW=127.0.0.0/8,::1/128")
 	if d.Production == "" {
 		env = append(env, "SHOP_DEMO=true", "SHOP_LOCAL_DEMO=true", "SHOP_INBOX_URL="+d.mailSim.URL(),
 			"SHOP_SIGN_IN_TOKEN="+d.keys.SignIn, "SHOP_DEV="+strconv.FormatBool(d.Dev))
+	}
+	if d.Sandbox != nil {
+		return env // the default timing suits Stripe's latency and read allocation
 	}
 	env = append(env, "SHOP_VERIFY_INTERVAL=15s") // the simulator has no read allocation
 	if d.Faults {
@@ -164,4 +192,11 @@ func (d *demo) shopEnv() []string {
 		}
 	}
 	return env
+}
+
+// webEnv returns the web server's settings, except for its address.
+func (d *demo) webEnv() []string {
+	return append(d.shopEnv(), "SHOP_API_KEY="+d.keys.API, "STRIPE_WEBHOOK_SECRET="+d.keys.WebhookSecret,
+		"SHOP_TRUSTED_PROXIES=127.0.0.1,::1", // so that visitors through a local tunnel are rate limited
+	)
 }

@@ -43,7 +43,7 @@ func AddHooks(config *web.Config, inboxURL string, demo bool) {
 		v.Name, v.Email, v.Address = "Alex Morgan", "alex."+id[len(id)-6:]+"@example.com", lab.SampleAddress
 	}
 	config.Dashboard.Operation = func(op once.Operation, v *admin.OperationView) {
-		if op.State == once.Stuck {
+		if op.State == once.Stuck && config.StripeURL != "" {
 			v.Next += demoAdvice[op.Reason]
 		}
 	}
