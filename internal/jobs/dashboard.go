@@ -47,8 +47,10 @@ type JobError struct {
 
 // Jobs returns an operation's latest 100 jobs, oldest first.
 func (q *Queue) Jobs(ctx context.Context, key once.Key) ([]Job, error) {
-	// The @> operator uses River's index on args. Sorting by ID could make the planner scan the primary key instead.
+	// Only River's index on args may apply to this query. By default, River filters by a list of all states and sorts
+	// by ID. Without current statistics, PostgreSQL may then read every job through an index on one of those columns.
 	list, err := q.client.JobList(ctx, river.NewJobListParams().
+		States(). // removes the filter
 		Where(`args @> jsonb_build_object('op_key', @op_key::text)`, river.NamedArgs{"op_key": string(key)}).
 		OrderBy(river.JobListOrderByScheduledAt, river.SortOrderDesc).
 		First(100))
