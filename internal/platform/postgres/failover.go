@@ -49,6 +49,8 @@ func discardReadOnly(cfg *pgxpool.Config) *primaryConns {
 // primaryConns tracks the connections that were writable when first acquired. Unlike Pool.Reset, it also reaches
 // those hijacked from the pool, such as River's listener, which never writes and would not notice a switchover.
 type primaryConns struct {
+	pooler bool // the connections lead to a pooler, not to one server
+
 	mu      sync.Mutex
 	sockets map[*pgconn.PgConn]trackedSocket
 }

@@ -58,6 +58,7 @@ func CheckDisk(ctx context.Context, db DB) error {
 //
 // After a quick failover, the new primary answers before those seconds are up, while some statements still wait for
 // the hung one. So when a different server answers a probe, Monitor closes the connections from before the change.
+// It keeps connections to a pooler, which outlive a restart of the server and then lead to the new one.
 type Monitor struct {
 	answered atomic.Bool // a statement has succeeded since the latest probe began
 
@@ -142,7 +143,9 @@ func (m *Monitor) probe(ctx context.Context, probes *pgxpool.Pool) error {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		for _, conns := range m.pools {
-			conns.closeOlderThan(m.silentSince)
+			if !conns.pooler {
+				conns.closeOlderThan(m.silentSince)
+			}
 		}
 	}
 	m.serverStarted, m.silentSince = started, time.Time{}

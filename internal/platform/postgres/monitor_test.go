@@ -43,11 +43,17 @@ func TestWithWaitLimit_EndsEachWaitButNotTheContext(t *testing.T) {
 	require.NoError(t, ctx.Err())
 }
 
-func TestMonitor_EndsStatementsThatWaitForThePreviousServer(t *testing.T) {
+func TestMonitor_ClosesOnlyDirectConnectionsWhenTheServerChanges(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	url, monitor := dbtest.Clone(t)+"&connect_timeout=60", postgres.NewMonitor()
+	pooler, err := postgres.Open(ctx, url, postgres.Options{Monitor: monitor, Pooler: true})
+	require.NoError(t, err)
+	t.Cleanup(pooler.Close)
+	pooled, err := pooler.Acquire(ctx)
+	require.NoError(t, err)
+	defer pooled.Release()
 	pool, err := postgres.Open(ctx, url, postgres.Options{Monitor: monitor})
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
@@ -63,6 +69,7 @@ func TestMonitor_EndsStatementsThatWaitForThePreviousServer(t *testing.T) {
 	_, err = pool.Exec(ctx, `SELECT pg_sleep(3600)`)
 	require.NoError(t, ctx.Err())
 	require.True(t, postgres.IsTransient(err), err)
+	require.NoError(t, pooled.Ping(ctx))
 }
 
 func TestCheckDisk_WritesTemporaryFile(t *testing.T) {

@@ -118,6 +118,7 @@ func Open(ctx context.Context, url string, o Options) (*pgxpool.Pool, error) {
 	}
 
 	conns := discardReadOnly(cfg)
+	conns.pooler = o.Pooler
 	if o.Monitor != nil {
 		o.Monitor.attach(cfg, conns)
 	}
