@@ -145,6 +145,14 @@ FROM batch
 JOIN payments p ON p.op_key = charge
 WHERE refund_state IS NOT NULL;
 
+-- A trigger has recorded a debt for each failed refund. Half of them are settled.
+INSERT INTO settlements (provider_ref, payment_id, order_public_id, amount, owed, repaid, currency, note, settled_by,
+    settled_at)
+SELECT intent, p.id, order_ref, 1200, 1200, 0, 'usd', 'Sent a replacement', 'Seed', at + interval '1 second'
+FROM batch
+JOIN payments p ON p.op_key = charge
+WHERE refund_state = 'failed' AND i % 1200 = 807;
+
 INSERT INTO receipts (order_id, kind, reference, op_key, message_id, recipient, content_hash, provider_response, sent_at)
 SELECT number, kind, reference, key, key || '@once.example', email, key, '250 ok', at + interval '2 seconds'
 FROM batch, LATERAL (VALUES ('paid', '', receipt, outcome), ('refund', refund_ref, refund_receipt, refund_state))

@@ -63,7 +63,7 @@ func Run(ctx context.Context, pool *pgxpool.Pool, size Size, progress func(done 
 	}
 	_, err = pool.Exec(ctx, `
 		VACUUM ANALYZE orders, order_lines, operations, operation_events, outbox_messages, charges, payments, receipts,
-			refunds, disputes, audit_entries, river_job`)
+			refunds, debts, settlements, disputes, audit_entries, river_job`)
 	if err != nil {
 		return fmt.Errorf("analyzing the tables: %w", err)
 	}

@@ -18,6 +18,10 @@ func TestRun_FillsOnlyAnEmptyDatabase(t *testing.T) {
 	require.Equal(t, size.Operations, done)
 	require.NoError(t, pool.QueryRow(t.Context(), `SELECT count(DISTINCT state) FROM operations`).Scan(&states))
 	require.Equal(t, 5, states)
+	var exceptions []int
+	require.NoError(t, pool.QueryRow(t.Context(),
+		`SELECT ARRAY[(SELECT count(*) FROM debts), (SELECT count(*) FROM settlements)]`).Scan(&exceptions))
+	require.Equal(t, []int{2, 1}, exceptions)
 
 	require.ErrorIs(t, seed.Run(t.Context(), pool, size, nil), seed.ErrNotEmpty)
 }
