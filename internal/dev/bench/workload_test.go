@@ -153,6 +153,7 @@ func (w workload) watch(order string) {
 	for _, path := range []string{
 		"", "/operations", "/operations?state=needs_attention", "/operations/" + key, "/orders", "/orders/" + number,
 		"/payments", "/refunds", "/receipts", "/outbox", "/webhooks", "/leases", "/leases/takeovers", "/audit",
+		"/payments/owed", "/payments/settlements",
 	} {
 		w.visit("/admin"+path, nil)
 	}
