@@ -7,9 +7,11 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -25,15 +27,7 @@ var previousRelease = flag.String("previous-release", "", "absolute path of the 
 // During a rolling upgrade or a rollback, two releases share the database, and either may have to finish the other's
 // work. This test has a build tag of its own because it needs a binary that this checkout cannot build.
 func TestSideBySide_EachReleaseFinishesTheOthersWork(t *testing.T) {
-	require.FileExists(t, *previousRelease, "pass -previous-release")
-	current := newStoppedShop(t, simtest.Stripe(t))
-	current.env = append(current.env, "SHOP_LEASE=5s", "SHOP_WORKER_ADDR=127.0.0.1:0")
-	previous := new(*current) // the same database and simulators
-	previous.binary = *previousRelease
-	previous.listen()
-
-	previous.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public`)
-	previous.run("migrate", "--seed")
+	previous, current := newReleases(t)
 	previous.start()
 	paid := previous.order("before-migrating", "automatic")
 	previous.crashWorkerAt("charge.confirm.after")
@@ -87,6 +81,109 @@ func TestSideBySide_EachReleaseFinishesTheOthersWork(t *testing.T) {
 		}
 	}
 	current.run("verify", "--inbox-url", current.inboxURL)
+}
+
+// The previous release knows nothing of debts and settlements, but its writes must keep both correct.
+func TestSideBySide_PaymentExceptionsSurviveThePreviousRelease(t *testing.T) {
+	const (
+		openOrphans = `SELECT ARRAY(
+			SELECT provider_ref FROM unclaimed_intents WHERE note IS NOT NULL AND finalized_at IS NULL)`
+		debts = `SELECT ARRAY(SELECT amount FROM debts ORDER BY amount)`
+	)
+	previous, current := newReleases(t)
+
+	// Before the migration, a restore leaves two orphans, a refund fails, and a worker crashes during a charge.
+	previous.backUp()
+	previous.start("--with-worker")
+	open := previous.payment(previous.order("open", "automatic"), "provider_ref")
+	settled := previous.payment(previous.order("settled", "automatic"), "provider_ref")
+	previous.restore(0)
+	previous.start()
+	stop := previous.startWorker()
+	failedBefore := previous.failRefund("before", 100)
+	stop()
+	inFlight := previous.order("in-flight", "automatic")
+	previous.crashWorkerAt("charge.confirm.after")
+
+	current.run("migrate")
+	require.Equal(t, "{100}", current.query(debts))
+	current.start()
+	stop = current.startWorker()
+	require.Equal(t, fmt.Sprint(price), current.payment(inFlight, "amount"))
+	current.signIn("admin")
+	current.settle(settled, "76.00")
+	stop()
+
+	// Only the previous release has a worker. It reconciles, and sees that Stripe still has both orphans' money.
+	stop = previous.startWorker()
+	failedAfter := previous.failRefund("after", 200)
+	for _, release := range []*shop{previous, current} {
+		require.Contains(t, release.fail("reconcile"), open)
+		release.waitIdle()
+		require.Equal(t, "{"+open+"}", release.query(openOrphans))
+		require.Equal(t, "{100,200}", release.query(debts))
+	}
+
+	// The previous release adopts the open orphan and reissues one refund. The current one settles the other.
+	require.Equal(t, open, previous.payment(previous.order("open", "automatic"), "provider_ref"))
+	current.settle(current.payment(failedBefore, "provider_ref"), "1.00")
+	charge := previous.payment(failedAfter, "public_id")
+	stop()
+	previous.post("reissue", "/charges/"+charge+"/refunds", `{"amount":200}`)
+	require.Equal(t, "{}", current.query(debts))
+
+	// The card is still closed, so the reissue fails too, and is owed only once.
+	stop = previous.startWorker()
+	previous.awaitRefundFailures()
+	require.Equal(t, "{200}", current.query(debts))
+	current.settle(current.payment(failedAfter, "provider_ref"), "2.00")
+	stop()
+
+	require.Equal(t, "{}", current.query(openOrphans))
+	require.Equal(t, "{}", current.query(debts))
+	previous.run("reconcile")
+	current.run("reconcile")
+	current.run("verify")
+	require.Contains(t, previous.fail("verify"), settled, "it takes a settled orphan for an unrecorded charge")
+}
+
+// newReleases returns two stopped shops that share a database, which has the previous release's schema.
+func newReleases(t *testing.T) (previous, current *shop) {
+	require.FileExists(t, *previousRelease, "pass -previous-release")
+	current = newStoppedShop(t, simtest.Stripe(t))
+	current.env = append(current.env, "SHOP_LEASE=5s", "SHOP_WORKER_ADDR=127.0.0.1:0")
+	previous = new(*current) // the same database and simulators
+	previous.binary = *previousRelease
+	previous.listen()
+
+	previous.exec(`DROP SCHEMA public CASCADE; CREATE SCHEMA public`)
+	previous.run("migrate", "--seed")
+	return previous, current
+}
+
+// failRefund places an order, refunds an amount to a closed card and records the failure. It returns the order's ID.
+func (s *shop) failRefund(key string, amount int) string {
+	order := s.post(key, "/orders", `{"email":"ada@example.com","name":"Ada","payment_method":"pm_card_refundFail",
+		"lines":[{"sku":"wall-clock","quantity":1}]}`)
+	s.post(key, "/charges/"+s.payment(order, "public_id")+"/refunds", fmt.Sprintf(`{"amount":%d}`, amount))
+	s.awaitRefundFailures()
+	return order
+}
+
+// awaitRefundFailures moves Stripe's clock until the refunds to closed cards have failed, and reconciles.
+func (s *shop) awaitRefundFailures() {
+	s.waitIdle()
+	s.body(http.Post(s.stripeURL+"/_sim/clock", "application/json", strings.NewReader(`{"advance":"31s"}`)))
+	out, _ := s.command("reconcile").CombinedOutput() // exits 1 while an orphan is open
+	s.waitIdle()
+	require.Equal(s.t, "0", s.query(`SELECT count(*) FROM refunds WHERE state <> 'failed'`), "%s", out)
+}
+
+// settle marks a PaymentIntent as settled in the dashboard.
+func (s *shop) settle(intent, repaid string) {
+	s.form("/admin/payments/"+intent+"/actions/mark_as_settled",
+		url.Values{"amount": {repaid}, "reason": {"bank transfer"}})(http.StatusOK)
+	s.waitIdle()
 }
 
 // crashWorkerAt runs a worker until it kills itself at a fault point.
