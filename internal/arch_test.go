@@ -113,7 +113,8 @@ func TestSourceRules(t *testing.T) {
 		{"only tests may weaken password hashes", `\.UseMinimumHashCost`, nil},
 		{"use River's API", statement + `river_`, nil},
 		{"use postgres.InTx", `pgx\.Begin(Tx)?Func\(ctx, \S*[pP]ool`, []string{
-			"platform/postgres", "verify", "once", "examples/billing",
+			"platform/postgres", "verify", "once",
+			"examples/billing", "examples/credits", // modules of their own, which cannot import that package
 		}},
 		{"amounts are integers", `\bfloat(32|64)\b`, []string{ // these have rates, durations and coordinates
 			"platform/ratelimit", "payments/stripe/throttle.go", "web/api/api.go",
