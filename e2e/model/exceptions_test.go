@@ -219,8 +219,8 @@ func (m *machine) abandonStuck() {
 	}
 }
 
-// abandonStuckReturns lets the charges of resent orders continue. Such a charge must wait while its payment may still be
-// returned, and a stuck return has asked for an operator.
+// abandonStuckReturns lets the charges of resent orders continue. Such a charge must wait while its payment may still
+// be returned, and a stuck return has asked for an operator.
 func (m *machine) abandonStuckReturns() {
 	for _, row := range query[struct{ Key once.Key }](m,
 		`SELECT op_key FROM operations WHERE state = 'stuck' AND kind = 'orphan-return' ORDER BY created_at, op_key`) {

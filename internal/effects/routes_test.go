@@ -33,7 +33,8 @@ func TestRoutes_HasEveryBuiltInRoute(t *testing.T) {
 	for topic, kind := range map[outbox.Topic]string{
 		"order.placed": "charge", "order.paid": "receipt-email", "order.authorized": "receipt-email",
 		"order.canceled": "receipt-email", "order.shipped": "receipt-email", "charge.succeeded": "receipt-email",
-		"refund.succeeded": "receipt-email", "refund.failed": "receipt-email", "webhook_endpoint.disabled": "webhook-notice",
+		"refund.succeeded": "receipt-email", "refund.failed": "receipt-email",
+		"webhook_endpoint.disabled": "webhook-notice",
 	} {
 		require.Contains(t, kindsFor(effects.Routes{}, topic, time.Time{}), kind, topic)
 	}

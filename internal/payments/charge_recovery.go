@@ -75,8 +75,8 @@ func catchUp(
 		}
 	}
 
-	// The charge read an adopted PaymentIntent before it checkpointed the ID. Until the checkpoint, an event without our
-	// metadata may have been ignored, so everything is read again. Otherwise intent shows what needs a sync.
+	// The charge read an adopted PaymentIntent before it checkpointed the ID. Until the checkpoint, an event without
+	// our metadata may have been ignored, so everything is read again. Otherwise intent shows what needs a sync.
 	charge := stripe.LatestCharge(intent)
 	var topics []outbox.Topic
 	if p.Capture == CaptureManual && (charged.Adopted || isFinal(intent)) {
@@ -99,8 +99,8 @@ func catchUp(
 // handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
 // order. Once all of it has been refunded in Stripe, or it is settled, the next run ends the attempt.
 func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent *sdk.PaymentIntent) error {
-	// An undo may have passed CheckUndo before this charge checkpointed the PaymentIntent. The lock waits for that undo,
-	// so that the charge does not fail for a settlement that is being withdrawn.
+	// An undo may have passed CheckUndo before this charge checkpointed the PaymentIntent. The lock waits for that
+	// undo, so that the charge does not fail for a settlement that is being withdrawn.
 	var orphan OrphanPayment
 	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
 		orphan, err = lockOrphan(ctx, tx, intent.ID)

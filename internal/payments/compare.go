@@ -82,7 +82,8 @@ func (c *Comparer) comparePayment(ctx context.Context, pi *sdk.PaymentIntent) (F
 	}
 	// The order stays paid, because it may have shipped.
 	return c.openReview(ctx, Review{
-		ProviderRef: pi.ID, OrderID: payment.OrderID, OpKey: payment.OpKey, Expected: payment.Amount, Received: received,
+		ProviderRef: pi.ID, OrderID: payment.OrderID, OpKey: payment.OpKey,
+		Expected: payment.Amount, Received: received,
 		Note: fmt.Sprintf("Stripe captured %s, but %s is recorded", received, payment.Amount),
 	})
 }

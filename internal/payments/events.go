@@ -155,8 +155,8 @@ func (s *Events) store(ctx context.Context, source string, e stripe.Event) (Even
 	return run.Value, err
 }
 
-// apply requests the sync that e calls for. It returns once.ErrNotFound if e is ours, but matches no charge and no known
-// PaymentIntent.
+// apply requests the sync that e calls for. It returns once.ErrNotFound if e is ours, but matches no charge and no
+// known PaymentIntent.
 func (s *Events) apply(ctx context.Context, tx pgx.Tx, e stripe.Event) (EventResult, error) {
 	object, _, _ := strings.Cut(e.Type, ".")
 	if e.PaymentIntent == "" || !slices.Contains([]string{"payment_intent", "charge", "refund"}, object) {

@@ -83,7 +83,8 @@ func (c *Comparer) openReview(ctx context.Context, r Review) (Finding, error) {
 	if open, err := insertReview(ctx, c.pool, r); err != nil || !open {
 		return FindingNone, err
 	}
-	c.log.ErrorContext(ctx, "records differ from Stripe", "order", r.OrderID, "provider_ref", r.ProviderRef, "note", r.Note)
+	c.log.ErrorContext(ctx, "records differ from Stripe",
+		"order", r.OrderID, "provider_ref", r.ProviderRef, "note", r.Note)
 	return FindingMismatch, nil
 }
 

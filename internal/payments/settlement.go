@@ -135,7 +135,8 @@ func CheckUndo(ctx context.Context, db postgres.DB, s Settlement) error {
 	if s.UndoneAt != nil {
 		return apperr.New(apperr.Conflict, "This settlement has already been undone.")
 	}
-	later, err := querySettlements(ctx, db, "provider_ref = $1 AND id > $2 AND undone_at IS NULL", s.PaymentIntent, s.ID)
+	later, err := querySettlements(ctx, db,
+		"provider_ref = $1 AND id > $2 AND undone_at IS NULL", s.PaymentIntent, s.ID)
 	if len(later) > 0 {
 		return apperr.New(apperr.Conflict, "The payment has a later settlement. Undo that one first.")
 	}

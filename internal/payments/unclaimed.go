@@ -97,8 +97,8 @@ func (c *Comparer) compareUnrecorded(ctx context.Context, pi *sdk.PaymentIntent,
 	if err != nil || orphan.Intent == "" { // without a row, it is a charge's own PaymentIntent and was canceled
 		return finding, err
 	}
-	// A charge that will record the payment reads the funds itself. An existing orphan is updated even then, because its
-	// state decides whether the charge may adopt it.
+	// A charge that will record the payment reads the funds itself. An existing orphan is updated even then, because
+	// its state decides whether the charge may adopt it.
 	if finding == FindingStale && orphan.State == OrphanNone {
 		return finding, nil
 	}
@@ -157,8 +157,8 @@ func unclaimedIntents(ctx context.Context, db postgres.DB, payment string) ([]st
 		`SELECT provider_ref FROM unclaimed_intents WHERE payment = $1`, payment)
 }
 
-// syncUnclaimed requests a sync of the PaymentIntents that were left to a charge which is now ending. The one that it has
-// recorded gets the news that had to wait for its payment. Any other becomes an orphan if it has funds.
+// syncUnclaimed requests a sync of the PaymentIntents that were left to a charge which is now ending. The one that it
+// has recorded gets the news that had to wait for its payment. Any other becomes an orphan if it has funds.
 func syncUnclaimed(ctx context.Context, tx pgx.Tx, intents []string) error {
 	for _, id := range intents {
 		if err := RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: id}); err != nil {

@@ -91,7 +91,8 @@ func (f *Fixture) RunSyncs() {
 		case payments.TopicSyncDispute:
 			err = f.Service.SyncDispute(ctx, request)
 		}
-		if errors.Is(err, payments.ErrNotRecorded) || topic != payments.TopicCheck && errors.Is(err, once.ErrLeaseHeld) {
+		if errors.Is(err, payments.ErrNotRecorded) ||
+			topic != payments.TopicCheck && errors.Is(err, once.ErrLeaseHeld) {
 			f.Exec(`UPDATE outbox_messages SET dispatched_at = NULL WHERE id = $1`, id)
 			waiting = append(waiting, id)
 			continue
