@@ -82,20 +82,16 @@ func OrphanPayments(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]O
 // OpenOrphan returns the amount of an open orphan, or zero if the PaymentIntent is not one.
 func OpenOrphan(ctx context.Context, db postgres.DB, intent string) (money.Money, error) {
 	orphan, err := getOrphan(ctx, db, intent)
-	return orphan.openAmount(), err
-}
-
-// LockOrphan is like OpenOrphan, and locks the orphan until tx ends.
-func LockOrphan(ctx context.Context, tx pgx.Tx, intent string) (money.Money, error) {
-	orphan, err := lockOrphan(ctx, tx, intent)
-	return orphan.openAmount(), err
-}
-
-func (o OrphanPayment) openAmount() money.Money {
-	if o.State != OrphanOpen {
-		return money.Money{}
+	if err != nil || orphan.State != OrphanOpen {
+		return money.Money{}, err
 	}
-	return o.Amount
+	return orphan.Amount, nil
+}
+
+// LockOrphan locks a PaymentIntent's orphan, if it has one, until tx ends.
+func LockOrphan(ctx context.Context, tx pgx.Tx, intent string) error {
+	_, err := lockOrphan(ctx, tx, intent)
+	return err
 }
 
 // getOrphan returns a PaymentIntent's row of unclaimed_intents in any state, or the zero value if it has none.

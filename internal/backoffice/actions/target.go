@@ -55,7 +55,7 @@ func loadOrphanTarget(ctx context.Context, db postgres.DB, intentID string) (t t
 // lockTarget keeps workers and other operators from changing the request's target until tx ends.
 func lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
 	if r.Name == ReturnPayment {
-		if _, err := payments.LockOrphan(ctx, tx, r.PaymentIntent); err != nil {
+		if err := payments.LockOrphan(ctx, tx, r.PaymentIntent); err != nil {
 			return target{}, err
 		}
 		return loadOrphanTarget(ctx, tx, r.PaymentIntent)
