@@ -63,7 +63,7 @@ func NewEvents(pool *pgxpool.Pool, ops *once.Client, inst installation.Installat
 // EventResult is the stored result of an event's operation.
 type EventResult struct {
 	Charge       once.Key `json:"charge,omitempty"`       // the charge that it matched
-	Orphan       bool     `json:"orphan,omitzero"`        // it never matched a charge
+	Orphan       bool     `json:"orphan,omitzero"`        // it matched no charge; its PaymentIntent may be an orphan
 	Ignored      bool     `json:"ignored,omitzero"`       // it names no payment of this installation
 	Installation string   `json:"installation,omitempty"` // the other installation, if any
 }

@@ -42,7 +42,7 @@ func RequestSync(ctx context.Context, tx pgx.Tx, topic outbox.Topic, r SyncReque
 	return outbox.Append(ctx, tx, topic, SubjectPaymentIntent, r.PaymentIntent, r)
 }
 
-// requestRefundSync picks up refunds made before the payment was recorded, whose events found nothing to update.
+// requestRefundSync picks up refunds that were made before the capture was recorded, and so could not be imported.
 func requestRefundSync(ctx context.Context, tx pgx.Tx, orderID int64, pi *sdk.PaymentIntent) error {
 	if stripe.LatestCharge(pi).AmountRefunded == 0 {
 		return nil
