@@ -213,8 +213,9 @@ func (c *customer) addWork(ctx context.Context, tx pgx.Tx, o orders.Order) error
 	return err
 }
 
-// addDebts makes an owed refund or an open orphan hold up the erasure, which would lose whom to repay. It also adds the
-// order's settled PaymentIntents. Call it after addWork, because a refund that is in flight can become a debt.
+// addDebts adds the order's owed refunds and open orphans to c.inFlight, because after the erasure nobody would know
+// whom to repay. It also adds the order's settled PaymentIntents to c.intents. Call it after addWork, because a refund
+// that is in flight can become a debt.
 func (c *customer) addDebts(ctx context.Context, tx pgx.Tx, o orders.Order) error {
 	debts, err := payments.Debts(ctx, tx, payments.ExceptionFilter{OrderID: o.ID, Limit: maxPerOrder})
 	if err != nil {

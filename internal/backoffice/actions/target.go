@@ -18,7 +18,7 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// maxPerOrder limits a query for the debts or settlements of one order.
+// maxPerOrder limits a query for the debts, orphans or settlements of one order.
 const maxPerOrder = 1000
 
 // target is an operation with the related state that determines which actions are available.
@@ -32,7 +32,7 @@ type target struct {
 	order            orders.Order      // of the payment
 	disputes         payments.Disputes // of order
 	awaitingApproval int64             // requested refunds of payment, in minor units
-	owed             int64             // failed refunds of payment, in minor units
+	owed             int64             // the payments.Debt of payment, in minor units
 	orphan           money.Money       // the payment that an event is about, if it has no order
 	settling         string            // the result of pendingSettlement for payment or orphan
 }
