@@ -167,14 +167,25 @@ func initialOrphans(ctx context.Context, db postgres.DB, order orders.Order) ([]
 		`SELECT `+orphanState+` FROM unclaimed_intents u WHERE payment = $1`, order.PublicID)
 }
 
-// orphanRefusal returns a Conflict if an unpaid order must take no card, because its customer has paid and that payment
-// is an open or settled orphan.
-func orphanRefusal(ctx context.Context, db postgres.DB, order orders.Order) (*apperr.Error, error) {
+// PaidByOrphan returns OrphanOpen or OrphanSettled if the customer has paid for an order, but that payment is an orphan
+// in this state. Otherwise it returns OrphanNone. An additional charge, such as a tip, does not pay for the order.
+func PaidByOrphan(ctx context.Context, db postgres.DB, order orders.Order) (OrphanState, error) {
 	states, err := initialOrphans(ctx, db, order)
-	switch {
-	case slices.Contains(states, OrphanOpen):
+	for _, state := range []OrphanState{OrphanOpen, OrphanSettled} {
+		if slices.Contains(states, state) {
+			return state, nil
+		}
+	}
+	return OrphanNone, err
+}
+
+// orphanRefusal returns a Conflict if an unpaid order must take no card, because of [PaidByOrphan].
+func orphanRefusal(ctx context.Context, db postgres.DB, order orders.Order) (*apperr.Error, error) {
+	state, err := PaidByOrphan(ctx, db, order)
+	switch state {
+	case OrphanOpen:
 		return apperr.New(apperr.Conflict, "The shop still holds an earlier payment for this order."), nil
-	case slices.Contains(states, OrphanSettled):
+	case OrphanSettled:
 		return apperr.New(apperr.Conflict, settledMessage), nil
 	}
 	return nil, err

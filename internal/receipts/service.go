@@ -120,12 +120,6 @@ func (s *Service) reminderCancelReason(ctx context.Context, date string, order o
 	case payability.MaybeReplaced:
 		return "the customer may have replaced the order", nil
 	}
-	switch lost, found, err := payments.FindLostOrder(ctx, s.pool, order.PublicID); {
-	case err != nil:
-		return "", err
-	case found && lost.State != payments.OrphanReturned:
-		return "the customer has paid, and that payment is an orphan", nil
-	}
 	now, err := s.config.Now(ctx)
 	if err != nil {
 		return "", err

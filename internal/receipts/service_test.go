@@ -76,8 +76,8 @@ func TestSend_CancelsObsoleteReminder(t *testing.T) {
 	now = now.AddDate(0, 0, 1)
 	f.exec(`
 		UPDATE products SET active = true;
-		INSERT INTO unclaimed_intents (provider_ref, order_public_id, amount, currency, note, created_at)
-		SELECT 'pi_1', public_id, total, currency, '', now() FROM orders`)
+		INSERT INTO unclaimed_intents (provider_ref, payment, order_public_id, amount, currency, note, created_at)
+		SELECT 'pi_1', public_id, public_id, total, currency, '', now() FROM orders`)
 	require.Equal(t, once.Canceled, remind("2026-03-04"), "the shop has the customer's money")
 
 	// https://github.com/mollie/magento2/issues/625, in another browser

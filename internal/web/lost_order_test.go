@@ -106,3 +106,16 @@ func TestLostOrder_FailedReturnIsNotShownAsRefunded(t *testing.T) {
 	require.NoError(t, err)
 	v.requireNoInvitation(id, "Payment settled", "is settled")
 }
+
+func TestLostOrder_OrphanedTipDoesNotHideTheCardForm(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	v := newSiteOn(t, f.Pool).visitor()
+	order, charge := f.Place(paymentstest.Declined)
+	f.Run(charge)
+	v.exec(`
+		INSERT INTO unclaimed_intents (provider_ref, payment, order_public_id, amount, currency, note, created_at)
+		SELECT 'pi_tip', 'pay_tip', public_id, 200, currency, 'its order is missing', now() FROM orders`)
+
+	require.Contains(t, v.open("/orders/"+order.PublicID).Text(), "Try another card")
+}

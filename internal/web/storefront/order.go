@@ -206,14 +206,14 @@ func (s *storefront) orderView(ctx context.Context, order orders.Order) (views.O
 	return view, err
 }
 
-// orphanStep returns the step of an unpaid order that has an open or settled orphan, and otherwise "". Its buyer has
-// paid. Its failure reason may say that the payment was refunded, although that refund has failed since.
+// orphanStep returns the step of an order whose payment is an open or settled orphan, and otherwise "". The order's
+// failure reason is not shown then: it may say that the payment was refunded, although that refund has failed since.
 func (s *storefront) orphanStep(ctx context.Context, order orders.Order) (views.OrderStep, error) {
 	if order.State != orders.PaymentFailed && order.State != orders.Expired {
 		return "", nil
 	}
-	lost, _, err := payments.FindLostOrder(ctx, s.Pool, order.PublicID)
-	return orphanSteps[lost.State], err
+	state, err := payments.PaidByOrphan(ctx, s.Pool, order)
+	return orphanSteps[state], err
 }
 
 var orphanSteps = map[payments.OrphanState]views.OrderStep{
