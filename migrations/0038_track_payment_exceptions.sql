@@ -113,10 +113,14 @@ BEGIN
             AND (state <> 'failed'
                 OR (SELECT expected FROM payment_reviews WHERE provider_ref = r.provider_ref) IS DISTINCT FROM 0)
         UNION ALL
-        -- Exchange rates can make a full chargeback up to 5% smaller than the payment.
-        SELECT 0, amount, CASE WHEN amount >= p.amount - p.amount / 20 THEN p.amount ELSE amount END, closed_at,
-            NULL, NULL, NULL
-        FROM disputes
+        -- Exchange rates can make a full chargeback up to 5% smaller than the payment. But if the difference has room
+        -- for one of the payment's refunds, the customer may have disputed only the rest, so the amount stands.
+        SELECT 0, amount,
+            CASE WHEN amount >= p.amount - p.amount / 20 AND NOT EXISTS (
+                SELECT FROM refunds WHERE order_id = p.order_id AND payment_id = p.id AND amount <= p.amount - d.amount
+            ) THEN p.amount ELSE amount END,
+            closed_at, NULL, NULL, NULL
+        FROM disputes d
         WHERE order_id = p.order_id AND payment_id = p.id AND state = 'lost'
         UNION ALL
         SELECT 0, s.owed + s.excess, repaid, settled_at, NULL, NULL, NULL

@@ -131,22 +131,57 @@ func TestDebt_EndsWithAChargeback(t *testing.T) {
 	require.EqualValues(t, 1000, owedOn(f, intent))
 }
 
+func TestDebt_AfterAChargebackOfNearlyEverything(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	// The payment is 3600, and the chargeback 3500.
+	for refund, owed := range map[int64]int64{
+		3600: 0,   // an exchange rate has made a full chargeback smaller
+		100:  100, // the customer has disputed only what was not refunded
+	} {
+		order, charge := f.Place(closedCard)
+		intent := f.Succeed(charge).ProviderRef
+		f.RefundInStripe(intent, refund)
+		f.Notify("refund.created", intent)
+		if owed == 0 {
+			f.Advance(time.Hour)
+			f.Notify("refund.updated", intent)
+		}
+		// The simulator disputes only whole payments.
+		f.Exec(`
+			INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at,
+				closed_at)
+			SELECT 'dp_' || id, order_id, id, 3500, currency, 'general', 'lost', now(), clock_timestamp()
+			FROM payments
+			WHERE order_id = $1`, order.ID)
+
+		f.Advance(time.Hour)
+		f.Notify("refund.updated", intent)
+		require.Equal(t, owed, owedOn(f, intent), "refund of %d", refund)
+	}
+}
+
 func TestDebt_ExcludesADuplicateRefund(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
-	order, charge := f.Place(closedCard)
-	intent := f.Succeed(charge).ProviderRef
-	refund := f.Succeed(f.RequestRefund(order, "rfd_1", 500))
-	original, _, err := f.Gateway.RetrieveRefund(t.Context(), refund.ProviderRef)
-	require.NoError(t, err)
-	duplicate := url.Values{"payment_intent": {intent}, "amount": {"500"}}
-	for name, value := range original.Metadata {
-		duplicate.Set("metadata["+name+"]", value)
-	}
-	f.API(http.MethodPost, "/v1/refunds", duplicate, nil)
-	f.Notify("refund.created", intent)
+	for _, seenBeforeItFails := range []bool{true, false} {
+		order, charge := f.Place(closedCard)
+		intent := f.Succeed(charge).ProviderRef
+		refund := f.Succeed(f.RequestRefund(order, fmt.Sprint("rfd_", order.ID), 500))
+		original, _, err := f.Gateway.RetrieveRefund(t.Context(), refund.ProviderRef)
+		require.NoError(t, err)
+		duplicate := url.Values{"payment_intent": {intent}, "amount": {"500"}}
+		for name, value := range original.Metadata {
+			duplicate.Set("metadata["+name+"]", value)
+		}
+		f.API(http.MethodPost, "/v1/refunds", duplicate, nil)
+		if seenBeforeItFails {
+			f.Notify("refund.created", intent)
+		}
 
-	f.Advance(time.Hour)
-	f.Notify("refund.updated", intent)
-	require.EqualValues(t, 500, owedOn(f, intent))
+		f.Advance(time.Hour)
+		f.Notify("refund.updated", intent)
+		require.EqualValues(t, 500, owedOn(f, intent), "seen before it fails: %t", seenBeforeItFails)
+		require.Empty(t, f.Reviews())
+	}
 }
