@@ -199,6 +199,9 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 	if err := warnOfRefund(ctx, tx, r); err != nil {
 		return err
 	}
+	if err := recordFailedDuplicate(ctx, tx, pay, r); err != nil {
+		return err
+	}
 	state := refundState(r)
 	_, err = tx.Exec(ctx, `
 		INSERT INTO refunds (public_id, provider_ref, order_id, payment_id, amount, currency, state, requested_by,

@@ -111,6 +111,27 @@ func (c *Comparer) reviewDuplicate(ctx context.Context, payment Payment, remote 
 	return err
 }
 
+// recordFailedDuplicate adds a closed review if a refund that is about to be imported is a duplicate that has already
+// failed. Nobody needs to see that review, but without it update_debt would count the duplicate as owed.
+func recordFailedDuplicate(ctx context.Context, tx pgx.Tx, payment Payment, remote *sdk.Refund) error {
+	if !stripe.Unsuccessful(remote) {
+		return nil
+	}
+	_, err := tx.Exec(ctx, `
+		INSERT INTO payment_reviews (provider_ref, order_id, op_key,
+			expected, expected_currency, received, received_currency, note, finalized_at)
+		SELECT $1, order_id, $2, 0, currency, $3, currency, 'a duplicate of refund ' || public_id || ' has failed',
+			clock_timestamp()
+		FROM refunds
+		WHERE op_key = $4 AND payment_id = $5
+		ON CONFLICT (provider_ref) DO NOTHING`,
+		remote.ID, payment.OpKey, remote.Amount, stripe.OperationOf(remote), payment.ID)
+	if err != nil {
+		return fmt.Errorf("recording failed duplicate refund %s: %w", remote.ID, err)
+	}
+	return nil
+}
+
 // RecheckReview resolves a review if our records now match Stripe's, if its charge ended without a payment, or if its
 // refund has failed.
 func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, err error) {
