@@ -25,7 +25,7 @@ type Action struct {
 	Suggested    money.Money    // if Partial, the amount to offer instead of Amount; optional
 	Outcomes     []once.Outcome // the choices for Request.Outcome, if any
 	Irreversible bool           // it requires Request.Confirmed
-	Version      string         // identifies what was described; see SettlementParams
+	Version      string         // identifies what was described; see Request and SettlementParams
 
 	// Consent, if not empty, is the Request.Consent with which the actor makes the ConsentStatement. It records
 	// what the actor was shown, and when. See onceadmin.Consent.

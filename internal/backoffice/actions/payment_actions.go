@@ -113,6 +113,7 @@ var refund = definition{
 		if t.owed > t.awaitingApproval {
 			a.Suggested = money.Money{Amount: t.owed - t.awaitingApproval, Currency: available.Currency}
 			a.Description += fmt.Sprintf(" The customer is owed %s from a refund that failed.", a.Suggested)
+			a.Version = fmt.Sprint(a.Suggested.Amount) // another operator may pay the debt while this form is open
 		}
 		return a
 	},

@@ -38,6 +38,7 @@ type Request struct {
 	Recipient string          // for ResendReceipt; if not empty, it becomes the order's email address
 	Confirmed bool            // the actor acknowledged that the action is irreversible
 	Consent   string          // Action.Consent, if the actor makes the ConsentStatement
+	Version   string          // for Refund; the Action.Version that the actor was shown, if any
 
 	Settlement SettlementParams // for MarkSettled and UndoSettlement
 
@@ -176,6 +177,9 @@ func (a Action) validate(r Request) (money.Money, error) {
 	switch {
 	case a.Unavailable != "":
 		return money.Money{}, conflict("%s", a.Unavailable)
+	case r.Version != "" && r.Version != a.Version:
+		return money.Money{}, conflict(
+			"What the customer is owed has changed since this form was opened. Review the order and try again.")
 	case r.Consent != "" && refusal != nil && r.approvedBy != "":
 		return money.Money{}, conflict("Nothing was changed: %s. Reject this request, and submit a new one.", refusal)
 	case r.Consent != "" && refusal != nil:

@@ -178,6 +178,7 @@ func (a *Admin) performAction(
 	r.Outcome, r.Result, r.Confirmed = once.Outcome(form.Get("outcome")), form.Get("result"), form.Get("confirm") != ""
 	r.Tracking.Carrier, r.Tracking.Number = form.Get("carrier"), form.Get("tracking_number")
 	r.Recipient, r.Consent = strings.TrimSpace(form.Get("recipient")), form.Get("consent")
+	r.Version = form.Get("version")
 	if action.Partial {
 		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
 		if err != nil || amount.Amount <= 0 {

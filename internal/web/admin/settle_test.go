@@ -181,3 +181,20 @@ func TestOrphans_ShowDisputesAndWhatIsHeld(t *testing.T) {
 	vic.get("/admin/payments/orphans").want(200, "disputed", "$30.00 held")
 	vic.get("/admin/payments/disputes").want(200, "No order", disputed[:10])
 }
+
+func TestRefundForm_RefusesADebtThatWasPaidInTheMeantime(t *testing.T) {
+	t.Parallel()
+	const list, refundLink = "/admin/payments/owed", "a[href$='/refund']"
+	for name, link := range map[string]string{"repaid": settleLink, "reissued": refundLink} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixtureWithoutApproval(t)
+			ada, bob := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator)
+			f.owed(900)
+			path, form := ada.openForm(list, refundLink, "amount", "9.00", "confirm", "on")
+
+			bob.post(bob.openForm(list, link, "amount", "9.00", "confirm", "on")).want(303)
+			ada.post(path, form).want(409, "is owed has changed")
+		})
+	}
+}
