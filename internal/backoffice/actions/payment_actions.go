@@ -26,6 +26,8 @@ var ship = definition{
 			return unavailable("%s", disputed)
 		case t.order.Shipment.State == orders.ShipmentRequested:
 			return unavailable("The shipment has already been requested.")
+		case t.settling != "":
+			return unavailable("%s", t.settling)
 		case t.order.Erased():
 			return unavailable("The customer's name and address were erased.")
 		case t.payment.State == payments.PaymentCanceled:

@@ -198,8 +198,8 @@ func (a Approval) SettlementEffect() string {
 		repaid, a.Settlement.PaymentIntent)
 }
 
-// pendingSettlement returns why a PaymentIntent must not be refunded or returned, or "". A request to settle it says
-// that the customer already has the money or the goods. That remains so after the request has expired.
+// pendingSettlement returns why a PaymentIntent must not be refunded or returned, nor its order shipped, or "". A
+// request to settle it says that the customer already has the money or the goods. That remains so after it has expired.
 func pendingSettlement(ctx context.Context, db postgres.DB, intentID string) (string, error) {
 	pending, err := queryAll[Approval](ctx, db, "the pending settlements of "+intentID, `
 		SELECT `+approvalColumns+`

@@ -198,3 +198,15 @@ func TestRefundForm_RefusesADebtThatWasPaidInTheMeantime(t *testing.T) {
 		})
 	}
 }
+
+func TestSettleRequest_HoldsOffShipUntilItIsDecided(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, page := f.newUser("ada", auth.Operator), "/admin/orders/"+f.owed(3600).SubjectID()
+	path, form := ada.openForm(page, "a[href$='/ship']")
+
+	request := ada.post(ada.openForm(page, settleLink, "amount", "36.00")).redirect()
+	ada.post(path, form).want(409, "ada has requested “Mark as settled”")
+	ada.post(request, reject).want(303)
+	ada.post(path, form).want(303)
+}
