@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -177,7 +178,26 @@ func undoAction(ctx context.Context, db postgres.DB, settled payments.Settlement
 		return a, err
 	}
 	a.used = max(0, payment.Refunded.Amount-settled.Repaid.Amount) // a.Amount includes what was repaid
+
+	switch refunded, err := refundedSince(ctx, db, settled); {
+	case err != nil:
+		return a, err
+	case refunded:
+		a.Warning = strings.TrimSpace(a.Warning + " The payment has been refunded since it was settled. " +
+			"Without the settlement, that refund counts toward the debt, which may not return in full.")
+	}
 	return a, checkNoRequestPending(ctx, db, settled.PaymentIntent, payment.OpKey)
+}
+
+// refundedSince reports whether a settlement has ended a debt, and its payment has a later refund.
+func refundedSince(ctx context.Context, db postgres.DB, settled payments.Settlement) (bool, error) {
+	if settled.Orphan || settled.Owed.Amount == 0 {
+		return false, nil
+	}
+	refunds, err := payments.ListRefunds(ctx, db, payments.ListFilter{OrderID: settled.OrderID, Limit: maxPerOrder})
+	return slices.ContainsFunc(refunds, func(r payments.Refund) bool {
+		return r.PaymentIntent == settled.PaymentIntent && r.CreatedAt.After(settled.SettledAt)
+	}), err
 }
 
 func undoWarning(repaid money.Money) string {

@@ -210,3 +210,17 @@ func TestSettleRequest_HoldsOffShipUntilItIsDecided(t *testing.T) {
 	ada.post(request, reject).want(303)
 	ada.post(path, form).want(303)
 }
+
+func TestUndoForm_WarnsOfALaterRefund(t *testing.T) {
+	t.Parallel()
+	const warning = "refunded since"
+	f := newFixtureWithoutApproval(t)
+	ada, order := f.newUser("ada", auth.Operator), f.owed(900)
+	page := "/admin/orders/" + order.SubjectID()
+	ada.post(ada.openForm(page, settleLink, "amount", "9.00")).want(303)
+	undo := ada.get(page).href(undoLink)
+	require.NotContains(t, ada.get(undo).raw, warning)
+
+	f.Succeed(f.RequestRefund(order, "rfd_1", 900))
+	ada.get(undo).want(200, warning)
+}
