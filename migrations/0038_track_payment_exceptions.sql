@@ -26,6 +26,10 @@ CREATE INDEX settlements_order ON settlements (order_public_id);
 -- The sum of settlements.repaid, without those that were undone. It counts as refunded.
 ALTER TABLE payments ADD COLUMN repaid bigint NOT NULL DEFAULT 0;
 
+-- Stripe's time, if the charge had to retrieve its PaymentIntent. An authorization that is recorded late, as after a
+-- restore, expires sooner than created_at suggests.
+ALTER TABLE payments ADD COLUMN authorized_at timestamptz;
+
 ALTER TABLE payment_reviews ADD COLUMN settlement_id bigint REFERENCES settlements;
 CREATE INDEX payment_reviews_open ON payment_reviews (found_at) WHERE finalized_at IS NULL;
 CREATE INDEX disputes_open ON disputes (opened_at) WHERE closed_at IS NULL;

@@ -108,7 +108,7 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 				return err
 			}
 		}
-		paidAt, err := succeedCharge(ctx, tx, op.Key, result)
+		paidAt, err := succeedCharge(ctx, tx, op.Key, result, stripe.LatestCharge(intent).Created)
 		if err != nil {
 			return err
 		}
@@ -159,8 +159,11 @@ func chargeResult(p ChargeParams, charged oncestripe.ChargeDetails, intent *sdk.
 	return result
 }
 
-// succeedCharge marks a charge as succeeded and inserts its payment. It returns the time of both.
-func succeedCharge(ctx context.Context, tx pgx.Tx, key once.Key, r ChargeResult) (at time.Time, err error) {
+// succeedCharge marks a charge as succeeded and inserts its payment. It returns the time of both. authorizedAt is the
+// Unix time of the charge at Stripe, or 0 if the response to confirm is being recorded, which does not have it.
+func succeedCharge(
+	ctx context.Context, tx pgx.Tx, key once.Key, r ChargeResult, authorizedAt int64,
+) (at time.Time, err error) {
 	err = tx.QueryRow(ctx, `
 		WITH charge AS (
 			UPDATE charges
@@ -170,13 +173,14 @@ func succeedCharge(ctx context.Context, tx pgx.Tx, key once.Key, r ChargeResult)
 			RETURNING *, capture_method = 'automatic' AS captured
 		)
 		INSERT INTO payments (public_id, order_id, op_key, provider_ref, purpose, sequence, authorized, currency,
-			created_at, state, amount, finalized_at)
+			created_at, state, amount, finalized_at, authorized_at)
 		SELECT public_id, order_id, op_key, provider_ref, purpose, sequence, amount, currency, finalized_at,
 			CASE WHEN captured THEN 'captured' ELSE 'authorized' END,
 			CASE WHEN captured THEN amount ELSE 0 END,
-			CASE WHEN captured THEN finalized_at END
+			CASE WHEN captured THEN finalized_at END,
+			to_timestamp(nullif($5::bigint, 0))
 		FROM charge
-		RETURNING created_at`, key, r.PaymentIntent, r.Adopted, r.NextGeneration).Scan(&at)
+		RETURNING created_at`, key, r.PaymentIntent, r.Adopted, r.NextGeneration, authorizedAt).Scan(&at)
 	if err != nil {
 		return at, fmt.Errorf("recording the payment of charge %s: %w", key, err)
 	}

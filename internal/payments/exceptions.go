@@ -56,7 +56,8 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 		), expiring AS (
 			SELECT id
 			FROM payments p
-			WHERE state = 'authorized' AND created_at < (SELECT clock_timestamp() - interval '5 days')
+			WHERE state = 'authorized'
+				AND least(created_at, authorized_at) < (SELECT clock_timestamp() - interval '5 days')
 				AND NOT EXISTS (SELECT FROM captures c WHERE c.payment_id = p.id AND c.state = 'requested')
 		)
 		SELECT (SELECT count(*) FROM actionable_disputes),

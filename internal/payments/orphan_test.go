@@ -272,3 +272,22 @@ func TestOrphan_OrderTakesNoCardAfterItsReturnFails(t *testing.T) {
 		return nil
 	})
 }
+
+func TestOrphan_AdoptedAuthorizationKeepsItsAge(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	restore := f.Backup()
+	id := f.Installation.DeriveID("ord", "lost")
+	card := payments.Method{PaymentMethod: paymentstest.Visa, Capture: payments.CaptureManual}
+	_, key := f.PlaceWith(id, card)
+	intent := f.Succeed(key).ProviderRef
+	restore()
+	f.Advance(72 * time.Hour)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+
+	_, key = f.PlaceWith(id, card)
+	f.Succeed(key)
+	require.Zero(t, f.Exceptions())
+	f.Advance(49 * time.Hour)
+	require.EqualValues(t, 1, f.Exceptions().ExpiringAuthorizations)
+}
