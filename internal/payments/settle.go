@@ -23,6 +23,7 @@ type Unsettled struct {
 	Owed          money.Money // the most that can have been repaid; zero if a payment has only reviews
 	Amount        money.Money // what is at stake, which is positive and decides who must approve
 	Reviews       []Review
+	Disputed      bool   // it has an open dispute
 	Version       string // changes with anything that the operator should have seen; see SettleRequest
 
 	paymentID     int64
@@ -143,10 +144,13 @@ func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsett
 	// Counting the settlements keeps an old form from being accepted again when the same amount is owed once more.
 	var settlements, disputes int
 	err = db.QueryRow(ctx, `
-		SELECT (SELECT count(*) FROM settlements WHERE provider_ref = $1),
-			(SELECT count(*) FROM orphan_disputes WHERE payment_intent = $1)
-				+ (SELECT count(*) FROM disputes WHERE order_id = $2 AND payment_id = $3)`,
-		intent, u.OrderID, u.paymentID).Scan(&settlements, &disputes)
+		SELECT (SELECT count(*) FROM settlements WHERE provider_ref = $1), count(*), count(*) > count(closed_at)
+		FROM (
+			SELECT closed_at FROM orphan_disputes WHERE payment_intent = $1 AND $3::bigint = 0
+			UNION ALL
+			SELECT closed_at FROM disputes WHERE order_id = $2 AND payment_id = $3
+		) d`,
+		intent, u.OrderID, u.paymentID).Scan(&settlements, &disputes, &u.Disputed)
 	if err != nil {
 		return u, fmt.Errorf("reading the history of %s: %w", intent, err)
 	}

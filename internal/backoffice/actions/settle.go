@@ -148,6 +148,10 @@ func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Ac
 	case u.Owed.Amount > 0:
 		a.Description += fmt.Sprintf(" The customer is owed %s. What you have repaid counts as refunded.", u.Owed)
 	}
+	if u.Disputed {
+		a.Warning = strings.TrimSpace("This payment has an open dispute. If you repay the customer and then lose it, " +
+			"they are paid twice. " + a.Warning)
+	}
 	for _, r := range u.Reviews {
 		a.Description += fmt.Sprintf(" Accepts that Stripe shows %s for %s, where %s was expected.",
 			r.Received, r.ProviderRef, r.Expected)

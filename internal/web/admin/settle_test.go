@@ -224,3 +224,20 @@ func TestUndoForm_WarnsOfALaterRefund(t *testing.T) {
 	f.Succeed(f.RequestRefund(order, "rfd_1", 900))
 	ada.get(undo).want(200, warning)
 }
+
+func TestSettleForm_WarnsOfAnOpenDispute(t *testing.T) {
+	t.Parallel()
+	const warning = "has an open dispute"
+	f := newFixture(t)
+	ada := f.newUser("ada", auth.Operator)
+	form := func(list string) response { return ada.get(ada.get("/admin/payments/" + list).href(settleLink)) }
+	order, charge := f.Place("pm_card_createDispute")
+	intent := f.Succeed(charge).ProviderRef
+	f.Run(f.RequestRefund(order, "rfd_1", 900))
+	require.NotContains(t, form("owed").raw, warning)
+
+	f.Notify("charge.dispute.created", intent)
+	form("owed").want(200, warning)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), f.PayInStripe("payment_method=pm_card_createDispute")))
+	form("orphans").want(200, warning)
+}
