@@ -124,6 +124,9 @@ func RequestRefund(
 	if err := checkRefundable(pay, r.Amount); err != nil {
 		return refund, false, err
 	}
+	if err := checkNotSettling(ctx, tx, r.OrderID); err != nil {
+		return refund, false, err
+	}
 	r.Amount = cmp.Or(r.Amount, pay.Refundable().Amount)
 	if err := createRefund(ctx, tx, ops, pay, r); err != nil {
 		return refund, false, err

@@ -138,7 +138,7 @@ func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsett
 	}
 	if u.Amount.Amount == 0 {
 		return u, apperr.New(apperr.Conflict,
-			"Nothing is owed on payment %s. It may have been refunded or settled already.", intent)
+			"Nothing is owed on payment %s. It may have been refunded or settled, or taken by its order.", intent)
 	}
 
 	// Counting the settlements keeps an old form from being accepted again when the same amount is owed once more.

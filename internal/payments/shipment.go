@@ -58,7 +58,7 @@ func ShipmentKey(orderPublicID string) once.Key {
 
 // RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
 // updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, disputed,
-// erased or out of stock. The caller must roll tx back on error.
+// being settled, erased or out of stock. The caller must roll tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it, or is a Conflict if that is held for doubts which
@@ -161,6 +161,9 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 		return err
 	}
 	if err := checkUndisputed(ctx, tx, orderID); err != nil {
+		return err
+	}
+	if err := checkNotSettling(ctx, tx, orderID); err != nil {
 		return err
 	}
 	order, err := orders.Get(ctx, tx, orderID)

@@ -10,6 +10,8 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
 )
 
 const (
@@ -91,7 +93,8 @@ func TestSettleForm_RefusesAStalePageOrRequest(t *testing.T) {
 	ada.post(path, corrected).want(409, "changed")
 
 	request := ada.post(ada.openForm("/admin/payments/owed", settleLink, "amount", "12.00")).redirect()
-	f.loseRefund(order, 1300)
+	f.RefundInStripe(f.IntentID(order), 100)
+	f.Notify("refund.created", f.IntentID(order))
 	bob.post(request, approve).want(409, "has changed since this request")
 	require.Len(t, f.Debts(), 1)
 	require.Zero(t, f.audited("approve.mark_as_settled"))
@@ -199,14 +202,23 @@ func TestRefundForm_RefusesADebtThatWasPaidInTheMeantime(t *testing.T) {
 	}
 }
 
-func TestSettleRequest_HoldsOffShipUntilItIsDecided(t *testing.T) {
+func TestSettleRequest_HoldsOffShipAndRefundUntilItIsDecided(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	ada, page := f.newUser("ada", auth.Operator), "/admin/orders/"+f.owed(3600).SubjectID()
+	order := f.owed(3600)
+	ada, page := f.newUser("ada", auth.Operator), "/admin/orders/"+order.SubjectID()
 	path, form := ada.openForm(page, "a[href$='/ship']")
 
 	request := ada.post(ada.openForm(page, settleLink, "amount", "36.00")).redirect()
 	ada.post(path, form).want(409, "ada has requested “Mark as settled”")
+
+	// The API and the CLI call these directly.
+	_, _, err := paymentstest.Submit(f.Fixture, payments.RequestShipment, payments.ShipmentRequest{OrderID: order.ID})
+	require.ErrorContains(t, err, "awaits approval")
+	_, _, err = paymentstest.Submit(f.Fixture, payments.RequestRefund,
+		payments.RefundRequest{ID: "rfd_1", OrderID: order.ID, Actor: "api", Reason: "again"})
+	require.ErrorContains(t, err, "awaits approval")
+
 	ada.post(request, reject).want(303)
 	ada.post(path, form).want(303)
 }
