@@ -147,6 +147,11 @@ func lockOrderPayments(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return nil
 }
 
+// LockPayments locks the payments of a charge's order until tx ends, which holds off refunds and settlements.
+func LockPayments(ctx context.Context, tx pgx.Tx, charge once.Operation) error {
+	return lockOrderPayments(ctx, tx, orderIDOf(charge))
+}
+
 // lockPaymentByIntent locks a payment and then reads it. It returns pgx.ErrNoRows if there is none.
 func lockPaymentByIntent(ctx context.Context, tx pgx.Tx, intentID string) (Payment, error) {
 	err := tx.QueryRow(ctx, `SELECT id FROM payments WHERE provider_ref = $1 FOR NO KEY UPDATE`, intentID).Scan(nil)

@@ -64,6 +64,9 @@ func lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
 	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
+	if err == nil && r.Name == Refund {
+		err = payments.LockPayments(ctx, tx, op) // a settlement does not lock the operation, but changes what is owed
+	}
 	if err != nil {
 		return target{}, err
 	}

@@ -134,14 +134,20 @@ func (f *fixture) whileBlocked(lock string, meanwhile func(), requests ...func()
 	for i, send := range requests {
 		wg.Go(func() { responses[i] = send() })
 	}
-	require.Eventually(f.T, func() bool {
-		return len(requests) == f.Count(`
-			SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
-	}, time.Minute, 5*time.Millisecond)
+	f.awaitLockWaiters(len(requests))
 	meanwhile()
 	require.NoError(f.T, tx.Rollback(ctx))
 	wg.Wait()
 	return responses
+}
+
+// awaitLockWaiters returns once n statements are waiting for a lock.
+func (f *fixture) awaitLockWaiters(n int) {
+	f.T.Helper()
+	require.Eventually(f.T, func() bool {
+		return n == f.Count(`
+			SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
+	}, time.Minute, 5*time.Millisecond)
 }
 
 // browser keeps cookies and does not follow redirects.

@@ -2,9 +2,11 @@ package admin_test
 
 import (
 	"net/url"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/actions"
@@ -200,6 +202,30 @@ func TestRefundForm_RefusesADebtThatWasPaidInTheMeantime(t *testing.T) {
 			ada.post(path, form).want(409, "is owed has changed")
 		})
 	}
+}
+
+func TestRefundForm_RefusesADebtThatIsPaidWhileItWaitsForThePayment(t *testing.T) {
+	t.Parallel()
+	const list = "/admin/payments/owed"
+	f := newFixtureWithoutApproval(t)
+	ada := f.newUser("ada", auth.Operator)
+	intent := f.IntentID(f.owed(900))
+	path, form := ada.openForm(list, "a[href$='/refund']", "amount", "9.00", "confirm", "on")
+
+	var refund response
+	var wg sync.WaitGroup
+	f.InTx(func(tx pgx.Tx) error {
+		u, err := payments.LockUnsettled(t.Context(), tx, intent)
+		require.NoError(t, err)
+		wg.Go(func() { refund = ada.post(path, form) })
+		f.awaitLockWaiters(1)
+		_, err = payments.Settle(t.Context(), tx, payments.SettleRequest{
+			PaymentIntent: intent, Version: u.Version, Repaid: 900, Note: "wired", Actor: "bob",
+		})
+		return err
+	})
+	wg.Wait()
+	refund.want(409, "is owed has changed")
 }
 
 func TestSettleRequest_HoldsOffShipAndRefundUntilItIsDecided(t *testing.T) {
