@@ -137,7 +137,7 @@ func (s *Service) changeSettlement(
 func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Action, error) {
 	a := Action{
 		Name: MarkSettled, Amount: u.Amount, Version: u.Version,
-		Description: "Records that nothing more is owed on this payment. Nothing is sent to Stripe.",
+		Description: "Records that nothing more is owed on payment " + u.PaymentIntent + ". Nothing is sent to Stripe.",
 	}
 	switch {
 	case u.Orphan:

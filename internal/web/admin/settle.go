@@ -43,7 +43,7 @@ func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
 	page.List, page.ListURL, page.target = "Payments", "/admin/payments", member{"payment_intent", intentID}
 	page.Operation = views.OperationRow{Kind: "payment", Subject: intentID, URL: page.ListURL}
 	if u.OrderID != 0 {
-		page.Operation.URL = orderURL(u.OrderID)
+		page.Operation = views.OperationRow{Kind: "order", Subject: fmt.Sprint(u.OrderID), URL: orderURL(u.OrderID)}
 	}
 	page.Action = actionForm(intentURL(intentID), action)
 	page.Action.Settles, page.Action.MaxAmount = true, u.Owed
