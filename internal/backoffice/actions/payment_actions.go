@@ -37,7 +37,12 @@ var ship = definition{
 		case t.order.Shipment.State == orders.ShipmentFailed:
 			description += " If the payment is in doubt, this accepts the reasons that the shipment shows."
 		}
-		return Action{Description: description, Amount: capturable, Irreversible: capturable.Amount > 0}
+		a := Action{Description: description, Amount: capturable, Irreversible: capturable.Amount > 0}
+		if t.owed > 0 {
+			a.Warning = fmt.Sprintf("The customer is owed %s from a refund that failed. Shipping does not change that.",
+				money.Money{Amount: t.owed, Currency: t.payment.Amount.Currency})
+		}
+		return a
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {
 		_, _, err := payments.RequestShipment(ctx, c.tx, c.config.Ops, payments.ShipmentRequest{

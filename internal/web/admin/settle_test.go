@@ -234,6 +234,7 @@ func TestSettleRequest_HoldsOffShipAndRefundUntilItIsDecided(t *testing.T) {
 	order := f.owed(3600)
 	ada, page := f.newUser("ada", auth.Operator), "/admin/orders/"+order.SubjectID()
 	path, form := ada.openForm(page, "a[href$='/ship']")
+	ada.get(path).want(200, "is owed $36.00")
 
 	request := ada.post(ada.openForm(page, settleLink, "amount", "36.00")).redirect()
 	ada.post(path, form).want(409, "ada has requested “Mark as settled”")
