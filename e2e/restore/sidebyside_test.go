@@ -175,8 +175,10 @@ func (s *shop) awaitRefundFailures() {
 	s.waitIdle()
 	s.body(http.Post(s.stripeURL+"/_sim/clock", "application/json", strings.NewReader(`{"advance":"31s"}`)))
 	out, _ := s.command("reconcile").CombinedOutput() // exits 1 while an orphan is open
+	require.Eventually(s.t, func() bool {             // a sync is a job, for which waitIdle does not wait
+		return s.query(`SELECT count(*) FROM refunds WHERE state <> 'failed'`) == "0"
+	}, time.Minute, 25*time.Millisecond, "%s", out)
 	s.waitIdle()
-	require.Equal(s.t, "0", s.query(`SELECT count(*) FROM refunds WHERE state <> 'failed'`), "%s", out)
 }
 
 // settle marks a PaymentIntent as settled in the dashboard.
