@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
 // refundKey identifies a refund across restores: a merchant's by its amount, and any other by Stripe's ID.
@@ -18,7 +19,9 @@ type refundTimes struct {
 	failed    int // at Stripe
 	reported  int // first shown as failed by the shop
 
-	unaware bool // requested while a restore had made the shop forget a failure
+	unaware   bool      // requested while a restore had made the shop forget a failure
+	createdAt time.Time // by Stripe's clock
+	recordAt  time.Time // when the shop's latest record of it was created
 }
 
 // recordedRefund is the shop's record of a refund.
@@ -26,6 +29,7 @@ type recordedRefund struct {
 	PaymentIntent, ID, State string
 	Amount                   int64
 	ByMerchant, Abandoned    bool
+	CreatedAt                time.Time
 }
 
 func (r recordedRefund) key() refundKey {
@@ -38,7 +42,7 @@ func (r recordedRefund) key() refundKey {
 func (m *machine) recordedRefunds() []recordedRefund {
 	return query[recordedRefund](m, `
 		SELECT p.provider_ref, coalesce(r.provider_ref, ''), r.state, r.amount, r.op_key IS NOT NULL,
-			o.outcome IS NOT DISTINCT FROM 'canceled'
+			o.outcome IS NOT DISTINCT FROM 'canceled', r.created_at
 		FROM refunds r
 		JOIN payments p ON p.id = r.payment_id
 		LEFT JOIN operations o ON o.op_key = r.op_key
@@ -56,14 +60,23 @@ func (m *machine) observeRefunds() {
 	}
 	for _, r := range m.account.refunds {
 		times := timesOf(r.key())
-		times.created = cmp.Or(times.created, now)
+		times.created, times.createdAt = cmp.Or(times.created, now), time.Unix(r.Created, 0)
 		if r.Status == "failed" {
 			times.failed = cmp.Or(times.failed, now)
 		}
 	}
 	shownFailed := map[refundKey]bool{}
 	for _, r := range m.recordedRefunds() {
-		if times := timesOf(r.key()); r.State == "failed" {
+		times := timesOf(r.key())
+		// A known limit: a restore erases a failure and the request for its reissue, and that request is sent again.
+		// Only Stripe's time can then show that it is a reissue, and the shop allows a minute for clock skew.
+		isResent := r.ByMerchant && !times.recordAt.IsZero() && !r.CreatedAt.Equal(times.recordAt)
+		isOlderAtStripe := times.created != 0 && r.CreatedAt.Sub(times.createdAt) > time.Minute
+		if isResent && m.forgotFailure[r.PaymentIntent] && !isOlderAtStripe {
+			times.unaware = true
+		}
+		times.recordAt = r.CreatedAt
+		if r.State == "failed" {
 			shownFailed[r.key()] = true
 			times.reported = cmp.Or(times.reported, now)
 			m.endedRefunds[r.key()] = m.endedRefunds[r.key()] || r.ID == ""
@@ -99,35 +112,50 @@ func (m *machine) checkDebts() {
 //
 // A refund that was requested while the shop showed a failure is a reissue. A refund that Stripe had created
 // before the failure is not. In between, it may count as either, and only then do the bounds differ.
+//
+// A settlement ends the debt of the failures that the operator was shown. But a refund that the shop did not know of
+// yet may have reissued those, and then failed too. The settlement then pays off part of that later debt.
 func (m *machine) owed(intent string, recorded []recordedRefund) (least, most int64) {
-	var low, high []debtChange
-	for _, r := range recorded { // checkRefunds has shown that these include all of Stripe's
-		isSettled := slices.ContainsFunc(m.settlements, func(s settlement) bool {
-			return slices.Contains(s.covers, r.key())
-		})
-		if r.PaymentIntent != intent || r.Abandoned && r.ID == "" || isSettled {
-			continue
-		}
-		// Changes within one action are put in the order that widens the bounds.
-		t := m.refundTimes[r.key()]
-		switch {
-		case t.created == t.failed: // also if Stripe refused to create it
-			at := cmp.Or(t.failed, t.requested)
-			low = append(low, debtChange{at: at, rank: 1, sent: r.Amount, failed: r.Amount})
-		case t.failed != 0:
-			low = append(low, debtChange{at: t.failed, failed: r.Amount})
-			fallthrough
-		default:
-			low = append(low, debtChange{at: t.created, rank: 2, sent: r.Amount})
-		}
-		if !t.unaware {
-			high = append(high, debtChange{at: t.requested, sent: r.Amount})
-		}
-		if r.State == "failed" {
-			high = append(high, debtChange{at: t.reported, rank: 1, failed: r.Amount})
+	var low, high, lowWithSettled []debtChange
+	var covered []refundKey
+	for _, s := range m.settlements {
+		if s.intent == intent {
+			covered = append(covered, s.covers...)
+			lowWithSettled = append(lowWithSettled, debtChange{at: s.at, sent: s.owed})
 		}
 	}
-	return balance(low), balance(high)
+	for _, r := range recorded { // checkRefunds has shown that these include all of Stripe's
+		if r.PaymentIntent != intent || r.Abandoned && r.ID == "" {
+			continue
+		}
+		lowChanges, highChanges := m.refundTimes[r.key()].changes(r)
+		lowWithSettled = append(lowWithSettled, lowChanges...)
+		if !slices.Contains(covered, r.key()) {
+			low, high = append(low, lowChanges...), append(high, highChanges...)
+		}
+	}
+	return min(balance(low), balance(lowWithSettled)), balance(high)
+}
+
+// changes returns what a refund does to the lower and upper bound of a debt. Changes within one action are put in the
+// order that widens the bounds.
+func (t *refundTimes) changes(r recordedRefund) (low, high []debtChange) {
+	switch {
+	case t.created == t.failed: // also if Stripe refused to create it
+		low = append(low, debtChange{at: cmp.Or(t.failed, t.requested), rank: 1, sent: r.Amount, failed: r.Amount})
+	case t.failed != 0:
+		low = append(low, debtChange{at: t.failed, failed: r.Amount})
+		fallthrough
+	default:
+		low = append(low, debtChange{at: t.created, rank: 2, sent: r.Amount})
+	}
+	if !t.unaware {
+		high = append(high, debtChange{at: t.requested, sent: r.Amount})
+	}
+	if r.State == "failed" {
+		high = append(high, debtChange{at: t.reported, rank: 1, failed: r.Amount})
+	}
+	return low, high
 }
 
 type debtChange struct {

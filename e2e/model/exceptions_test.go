@@ -32,10 +32,11 @@ var allExceptions = payments.ExceptionFilter{Limit: 100}
 
 // settlement is the operator's own note of a settlement that is in force.
 type settlement struct {
-	id, repaid int64
-	intent     string
-	orphan     bool
-	covers     []refundKey // the refunds that the shop showed as failed
+	id, owed, repaid int64
+	at               int // position in the history
+	intent           string
+	orphan           bool
+	covers           []refundKey // the refunds that the shop showed as failed
 }
 
 // settled returns what the operator has repaid on a PaymentIntent, and whether it was settled as an orphan.
@@ -158,7 +159,7 @@ func (m *machine) settle(intent string) bool {
 		if err != nil {
 			return err
 		}
-		s.id = stored.ID
+		s.id, s.owed, s.at = stored.ID, open.Owed.Amount, len(m.history)
 		for _, r := range m.recordedRefunds() {
 			if r.PaymentIntent == intent && r.State == "failed" {
 				s.covers = append(s.covers, r.key())

@@ -151,6 +151,7 @@ func (i intent) String() string { return fmt.Sprintf("(%s for %d, %s)", i.ID, i.
 type refund struct {
 	ID, Status    string
 	Amount        int64
+	Created       int64
 	PaymentIntent string `json:"payment_intent"`
 	Metadata      struct {
 		Request string `json:"refund_id"` // empty for a return, and for a refund made in Stripe
