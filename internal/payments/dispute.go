@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -37,6 +38,9 @@ type Dispute struct {
 	OpenedAt      time.Time
 	ClosedAt      *time.Time
 }
+
+// IsInquiry reports whether the dispute is an inquiry, open or closed. Unlike a chargeback, an inquiry takes no money.
+func (d Dispute) IsInquiry() bool { return strings.HasPrefix(d.State, "warning_") }
 
 // BlocksShipment reports whether the money is at risk or gone: the dispute is neither won, nor an inquiry that closed
 // without a chargeback.
