@@ -216,7 +216,7 @@ func (a *account) ledger() ledgerAccount {
 	}
 
 	for _, f := range a.refunds.rows {
-		if f.Status == "failed" || f.Sim.Released {
+		if f.reversed() || f.Sim.Released {
 			continue // no funds were returned
 		}
 		t := total(f.Currency)

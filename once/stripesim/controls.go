@@ -37,6 +37,8 @@ func (s *Server) controls(mux *http.ServeMux) {
 	mux.HandleFunc("POST /_sim/webhooks", s.setWebhookFaults)
 	mux.HandleFunc("POST /_sim/webhooks/{account}/{id}/roll", s.rollSecret)
 	mux.HandleFunc("POST /_sim/events/{account}/{id}/resend", s.resendEvent)
+	mux.HandleFunc("POST /_sim/refunds/{account}/{id}", s.serveStatusChange((*call).changeRefund))
+	mux.HandleFunc("POST /_sim/payment_intents/{account}/{id}/dispute", s.serveStatusChange((*call).changeDispute))
 	mux.HandleFunc("GET /_sim/3ds/{account}/{id}", s.serveThreeDS)
 	mux.HandleFunc("POST /_sim/3ds/{account}/{id}", s.serveThreeDS)
 	mux.HandleFunc("GET /_sim/receipts/{id}", s.serveReceipt)

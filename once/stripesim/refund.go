@@ -1,6 +1,9 @@
 package stripesim
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // apiRefund is the API representation of a refund. Unlike most objects, it has no livemode field.
 type apiRefund struct {
@@ -53,6 +56,9 @@ func (f *refund) createdAt() int64 { return f.Created }
 func (f *refund) kind() string     { return kindRefund }
 func (f *refund) wire() any        { return &f.apiRefund }
 
+// reversed reports whether the refund's funds have returned to the merchant.
+func (f *refund) reversed() bool { return f.Status == "failed" || f.Status == canceled }
+
 var createRefundSchema = accepts(
 	"amount", "charge", "payment_intent", "metadata[*]", "reason", "instructions_email", "refund_application_fee",
 	"reverse_transfer",
@@ -86,7 +92,7 @@ func (c *call) createRefund() (any, *apiError) {
 			"its PaymentIntent instead.")
 	case left <= 0:
 		return nil, executionError("charge_already_refunded", "", "Charge "+stored.ID+" has already been refunded.")
-	case stored.Disputed:
+	case stored.Disputed && !c.disputeOf(stored).IsChargeRefundable:
 		return nil, executionError("charge_disputed", "",
 			"Charge "+stored.ID+" has been charged back; cannot issue a refund.")
 	case behavior == refundRefused:
@@ -232,21 +238,24 @@ func (f *refund) schedule(behavior refundBehavior, now int64) {
 func (c *call) finalizeRefunds() {
 	for i := len(c.acct.refunds.rows) - 1; i >= 0; i-- {
 		if f := c.acct.refunds.rows[i]; f.Sim.NextStatus != "" && f.Sim.At <= c.now {
-			c.finalizeRefund(f)
+			c.setRefundStatus(*f, f.Sim.NextStatus, "")
 		}
 	}
 }
 
-func (c *call) finalizeRefund(stored *refund) {
-	f := *stored
-	f.Status, f.Sim.NextStatus, f.Sim.At = stored.Sim.NextStatus, "", 0
-	if f.Status == "failed" {
-		// The funds return to the merchant's balance and can be refunded again.
+// setRefundStatus stores f with the status, and drops any scheduled change. By default, a refund fails because the card
+// is closed.
+func (c *call) setRefundStatus(f refund, status, failureReason string) *refund {
+	f.Status, f.Sim.NextStatus, f.Sim.At = status, "", 0
+	if status == "failed" {
+		failureReason = cmp.Or(failureReason, "expired_or_canceled_card")
+	}
+	if f.reversed() {
 		ch := *c.acct.charges.get(f.Charge)
 		ch.AmountRefunded -= f.Amount
 		ch.Refunded = false
 		c.put(&ch)
-		f.FailureReason = new("expired_or_canceled_card")
+		f.FailureReason = optional(failureReason)
 		f.FailureTransaction = c.recordTransaction(f.Amount, f.Currency, "refund_failure", f.ID, 0)
 	}
 
@@ -256,4 +265,5 @@ func (c *call) finalizeRefund(stored *refund) {
 	if f.Status == "failed" {
 		c.emit("refund.failed", &f)
 	}
+	return &f
 }

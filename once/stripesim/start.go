@@ -90,7 +90,7 @@ func (s *Sim) Charges() []LedgerCharge {
 	return charges
 }
 
-// Refunds returns the refunds that have not failed, in the same order as Charges.
+// Refunds returns the refunds that have not failed or been canceled, in the same order as Charges.
 func (s *Sim) Refunds() []LedgerRefund {
 	refunds := []LedgerRefund{}
 	for _, a := range s.accounts() {

@@ -121,6 +121,21 @@ func (f *Fixture) RefundInStripe(intentID string, amount int64) string {
 	return refund.ID
 }
 
+// SetRefundStatus makes a refund pending, succeeded, failed or canceled in Stripe. It delivers no event.
+func (f *Fixture) SetRefundStatus(refundID, status, failureReason string) {
+	f.T.Helper()
+	change := map[string]any{"status": status, "failure_reason": failureReason}
+	f.Sim(http.MethodPost, "/_sim/refunds/"+Account+"/"+refundID, change, nil)
+}
+
+// SetDispute opens or changes a PaymentIntent's dispute in Stripe. It delivers no event. If amount is 0, a new dispute
+// covers the whole payment, and an existing dispute keeps its amount.
+func (f *Fixture) SetDispute(intentID, status string, amount int64) {
+	f.T.Helper()
+	change := map[string]any{"status": status, "amount": amount}
+	f.Sim(http.MethodPost, "/_sim/payment_intents/"+Account+"/"+intentID+"/dispute", change, nil)
+}
+
 // CaptureInStripe captures an authorization without the shop.
 func (f *Fixture) CaptureInStripe(intentID string, amount int64) {
 	f.T.Helper()
