@@ -59,10 +59,11 @@ type testCard struct {
 type refundBehavior int
 
 const (
-	refundImmediate refundBehavior = iota // succeeded
-	refundSucceeds                        // pending, then succeeded
-	refundFails                           // succeeded, then failed
-	refundRefused                         // charge_not_refundable
+	refundImmediate       refundBehavior = iota // succeeded
+	refundSucceeds                              // pending, then succeeded
+	refundFails                                 // succeeded, then failed; further refunds are refused
+	refundFailsRepeatedly                       // succeeded, then failed, every time
+	refundRefused                               // charge_not_refundable
 )
 
 // testCards matches recordings of Stripe's test mode. Third-party lists disagree on several numbers.
@@ -119,7 +120,8 @@ var testCards = []testCard{
 	{token: "pm_card_createDispute", number: "4000000000000259", brand: "visa", dispute: "fraudulent"},
 	{token: "pm_card_pendingRefund", number: "4000000000007726", brand: "visa", refund: refundSucceeds},
 	{token: "pm_card_refundFail", number: "4000000000005126", brand: "visa", refund: refundFails},
-	// Stripe has no such test card.
+	// Stripe does not have the next two test cards.
+	{token: "pm_card_refundFailRepeatedly", number: "4000000000005126", brand: "visa", refund: refundFailsRepeatedly},
 	{token: "pm_card_chargeNotRefundable", number: "4242424242424242", brand: "visa", refund: refundRefused},
 	{token: "pm_card_threeDSecure2Required", number: "4000000000003220", brand: "visa", auth: authAlways},
 	{token: "pm_card_threeDSecureRequired", number: "4000002760003184", brand: "visa", auth: authAlways},

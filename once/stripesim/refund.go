@@ -2,6 +2,7 @@ package stripesim
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -97,6 +98,9 @@ func (c *call) createRefund() (any, *apiError) {
 			"Charge "+stored.ID+" has been charged back; cannot issue a refund.")
 	case behavior == refundRefused:
 		return nil, executionError("charge_not_refundable", "", "Charge "+stored.ID+" cannot be refunded.")
+	case behavior == refundFails && c.hasFailedRefund(stored):
+		return nil, executionError("", "",
+			"A previous attempt to refund charge "+stored.ID+" to card "+stored.PaymentMethod+" failed.")
 	case amount > left:
 		return nil, executionError("", "amount", "Refund amount ("+formatMoney(amount, stored.Currency)+
 			") is greater than unrefunded amount on charge ("+formatMoney(left, stored.Currency)+")")
@@ -113,7 +117,7 @@ func (c *call) createRefund() (any, *apiError) {
 	f := c.newRefund(&ch, amount, reason)
 	f.Metadata = metadata
 	f.schedule(behavior, c.now)
-	if behavior == refundFails {
+	if f.Sim.NextStatus == "failed" {
 		c.srv.tickAfter(refundDelay * time.Second)
 	}
 	f.Sim.FeeRefunded = refundFee
@@ -127,6 +131,12 @@ func (c *call) createRefund() (any, *apiError) {
 	c.emit("refund.created", f)
 	c.emit("charge.refund.updated", f)
 	return &f.apiRefund, nil
+}
+
+func (c *call) hasFailedRefund(ch *charge) bool {
+	return slices.ContainsFunc(c.acct.refunds.rows, func(f *refund) bool {
+		return f.Charge == ch.ID && f.Status == "failed"
+	})
 }
 
 // newRefund builds a succeeded refund and adds its amount to ch.
@@ -229,7 +239,7 @@ func (f *refund) schedule(behavior refundBehavior, now int64) {
 	switch behavior {
 	case refundSucceeds:
 		f.Status, f.Sim = "pending", refundSim{NextStatus: "succeeded", At: now + refundDelay}
-	case refundFails:
+	case refundFails, refundFailsRepeatedly:
 		f.Sim = refundSim{NextStatus: "failed", At: now + refundDelay}
 	}
 }

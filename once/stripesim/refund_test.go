@@ -79,7 +79,22 @@ func TestRefund_CanSucceedOrFailLater(t *testing.T) {
 	s.get("/v1/events?type=refund.updated").want(200, fields{"data.#": 2})
 	s.get("/v1/events?type=refund.failed").want(200, fields{"data.#": 1})
 	s.wantNet(2500)
-	s.post(refunds, form).want(200, fields{"amount": 2500})
+}
+
+// https://github.com/Automattic/woocommerce-payments/issues/2286
+func TestRefund_IsRefusedAfterFailureOnClosedCard(t *testing.T) {
+	t.Parallel()
+	s := start(t, stripesim.Config{})
+	for card, status := range map[string]int{"pm_card_refundFail": 400, "pm_card_refundFailRepeatedly": 200} {
+		form := "amount=1000&payment_intent=" + s.create(payWith+card)
+		s.post(refunds, form).want(200, nil)
+		s.post(refunds, form).want(200, nil)
+		s.advance("31s")
+		require.NotContains(t, s.post(refunds, form).want(status, nil).body, `"code"`)
+	}
+	s.advance("31s")
+	s.wantNet(5000)
+	s.post(refunds, "payment_intent="+s.create(payWith+"pm_card_refundFail")).want(200, nil)
 }
 
 func TestBalance_DebitsImmediatelyAndCreditsAfterTwoDays(t *testing.T) {
