@@ -163,8 +163,8 @@ func newReleases(t *testing.T) (previous, current *shop) {
 
 // failRefund places an order, refunds an amount to a closed card and records the failure. It returns the order's ID.
 func (s *shop) failRefund(key string, amount int) string {
-	order := s.post(key, "/orders", `{"email":"ada@example.com","name":"Ada","payment_method":"pm_card_refundFail",
-		"lines":[{"sku":"wall-clock","quantity":1}]}`)
+	order := s.post(key, "/orders", `{"email":"ada@example.com","name":"Ada",
+		"payment_method":"pm_card_refundFailRepeatedly","lines":[{"sku":"wall-clock","quantity":1}]}`)
 	s.post(key, "/charges/"+s.payment(order, "public_id")+"/refunds", fmt.Sprintf(`{"amount":%d}`, amount))
 	s.awaitRefundFailures()
 	return order

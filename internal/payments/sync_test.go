@@ -83,7 +83,7 @@ func TestSyncIntent_ReversesFailedRefund(t *testing.T) {
 		t.Run(origin, func(t *testing.T) {
 			t.Parallel()
 			f := paymentstest.New(t)
-			order, charge := f.Place("pm_card_refundFail")
+			order, charge := f.Place("pm_card_refundFailRepeatedly")
 			intent := f.Succeed(charge).ProviderRef
 			if origin == "shop" {
 				f.Succeed(f.RequestRefund(order, "rfd_1", 0))

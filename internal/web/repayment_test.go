@@ -16,7 +16,7 @@ func TestRepayment_CountsAsRefunded(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
 	v := newSiteOn(t, f.Pool).operator()
-	order, charge := f.Place("pm_card_refundFail")
+	order, charge := f.Place("pm_card_refundFailRepeatedly")
 	intent := f.Succeed(charge).ProviderRef
 	f.Succeed(f.RequestRefund(order, "rfd_1", 1000))
 	f.Advance(time.Minute) // the refund fails

@@ -23,7 +23,7 @@ const (
 
 // owed returns a paid order of $36.00 with a failed refund of amount.
 func (f *fixture) owed(amount int64) orders.Order {
-	order, charge := f.Place("pm_card_refundFail")
+	order, charge := f.Place("pm_card_refundFailRepeatedly")
 	f.Succeed(charge)
 	f.loseRefund(order, amount)
 	return order
