@@ -169,7 +169,7 @@ type LedgerCharge struct {
 	Fee         int64  `json:"fee,omitempty"`         // the application fee, before any refund
 }
 
-// LedgerRefund is a refund that has not failed.
+// LedgerRefund is a refund that has not failed or been canceled.
 type LedgerRefund struct {
 	Refund        string            `json:"refund"`
 	Charge        string            `json:"charge"`

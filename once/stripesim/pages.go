@@ -126,7 +126,7 @@ func newest[T any](rows []T, n int) []T {
 	return out
 }
 
-// serveObject shows an object's JSON and the requests that returned it.
+// serveObject shows an object's JSON, the requests that returned it, and its refunds that can be canceled.
 func (s *Server) serveObject(w http.ResponseWriter, r *http.Request) {
 	a := s.existingAccount(r.PathValue("account"))
 	if a == nil {
@@ -150,6 +150,9 @@ func (s *Server) serveObject(w http.ResponseWriter, r *http.Request) {
 	}
 
 	requests := s.log.newest(pageRows, func(e *requestEntry) bool { return e.Object == id })
+	refunds := slices.DeleteFunc(a.ledger().Refunds, func(f LedgerRefund) bool {
+		return id != f.Refund && id != f.Charge && id != f.PaymentIntent
+	})
 	s.respondAfterFlush(w, func() {
 		s.render(w, "object.html", map[string]any{
 			"ID":       id,
@@ -157,6 +160,7 @@ func (s *Server) serveObject(w http.ResponseWriter, r *http.Request) {
 			"Body":     string(body),
 			"Kind":     o.kind(),
 			"Requests": requests,
+			"Refunds":  refunds,
 		})
 	})
 }
