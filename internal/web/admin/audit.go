@@ -17,6 +17,7 @@ import (
 	"shop/internal/backoffice/audit"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/money"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -176,16 +177,10 @@ func nextStepText(e audit.Entry) string {
 
 // changedFields returns the fields that differ, sorted by name.
 func changedFields(before, after audit.Fields) (changes []views.AuditChange) {
-	format := func(value any) string {
-		if value == nil {
-			return ""
-		}
-		return fmt.Sprint(value)
-	}
 	names := slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		if from, to := format(before[name]), format(after[name]); from != to {
+		if from, to := formatAuditField(before, name), formatAuditField(after, name); from != to {
 			label := ui.Humanize(name)
 			if name == "fence" {
 				label = "fencing token"
@@ -194,4 +189,18 @@ func changedFields(before, after audit.Fields) (changes []views.AuditChange) {
 		}
 	}
 	return changes
+}
+
+// formatAuditField returns a field's value for display. Amounts are stored in minor units of the field "currency".
+func formatAuditField(fields audit.Fields, name string) string {
+	if fields[name] == nil {
+		return ""
+	}
+	text := fmt.Sprint(fields[name])
+	if currency, _ := fields["currency"].(string); currency != "" && (name == "amount" || name == "repaid") {
+		if amount, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return money.Money{Amount: amount, Currency: currency}.Format()
+		}
+	}
+	return text
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"shop/internal/backoffice/audit"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/effects"
 	"shop/internal/outbox"
@@ -58,6 +59,23 @@ func TestViolationURL_LinksEverySubject(t *testing.T) {
 	simulated := &Admin{Config: Config{StripeURL: "http://sim.example", StripeAccount: "acct"}}
 	require.Equal(t, "http://sim.example/_sim/objects/acct/pi_1", simulated.violationURL("pi_1"))
 	require.Equal(t, "http://sim.example/_sim/requests?account=acct", simulated.violationURL("req_1"))
+}
+
+func TestChangedFields_FormatsAmounts(t *testing.T) {
+	t.Parallel()
+	for stored, want := range map[string][]string{
+		`{"amount": 3600, "currency": "usd", "repaid": 0, "settlement": 7}`: {"$36.00", "usd", "$0.00", "7"},
+		`{"amount": 360, "currency": "jpy"}`:                                {"¥360", "jpy"},
+		`{"amount": 0, "currency": ""}`:                                     {"0"},
+	} {
+		var after audit.Fields
+		require.NoError(t, after.UnmarshalJSON([]byte(stored)))
+		var got []string
+		for _, change := range changedFields(nil, after) {
+			got = append(got, change.After)
+		}
+		require.Equal(t, want, got)
+	}
 }
 
 func TestBanner_ReportsEachProblem(t *testing.T) {
