@@ -79,13 +79,13 @@ func OrphanPayments(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]O
 		LIMIT @limit`, f.args())
 }
 
-// OpenOrphan returns the amount of an open orphan, or zero if the PaymentIntent is not one.
-func OpenOrphan(ctx context.Context, db postgres.DB, intent string) (money.Money, error) {
+// OpenOrphan returns an open orphan, or the zero value if the PaymentIntent is not one.
+func OpenOrphan(ctx context.Context, db postgres.DB, intent string) (OrphanPayment, error) {
 	orphan, err := getOrphan(ctx, db, intent)
 	if err != nil || orphan.State != OrphanOpen {
-		return money.Money{}, err
+		return OrphanPayment{}, err
 	}
-	return orphan.Amount, nil
+	return orphan, nil
 }
 
 // LockOrphan locks a PaymentIntent's orphan, if it has one, until tx ends.

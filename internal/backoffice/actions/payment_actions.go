@@ -135,14 +135,15 @@ var refund = definition{
 
 var returnPayment = definition{
 	name:    ReturnPayment,
-	applies: func(t target) bool { return t.orphan.Amount > 0 },
+	applies: func(t target) bool { return t.orphan.Intent != "" },
 	describe: func(t target) Action {
 		if t.settling != "" {
 			return unavailable("%s", t.settling)
 		}
 		return Action{
-			Amount: t.orphan, Irreversible: true,
-			Description: fmt.Sprintf("Refunds or voids %s (%s), which has no order.", t.SubjectID, t.orphan),
+			Amount: t.orphan.Held, Irreversible: true,
+			Description: fmt.Sprintf("Refunds or voids %s (%s), which has no order.", t.SubjectID, t.orphan.Held),
+			used:        t.orphan.Amount.Amount - t.orphan.Held.Amount, // as for a refund
 		}
 	},
 	perform: func(ctx context.Context, c change) (once.Key, error) {

@@ -180,6 +180,8 @@ func (a Action) validate(r Request) (money.Money, error) {
 	case r.Version != "" && r.Version != a.Version:
 		return money.Money{}, conflict(
 			"What the customer is owed has changed since this form was opened. Review the order and try again.")
+	case a.Name == ReturnPayment && r.approvedBy != "" && a.Amount.Amount > r.Amount: // an earlier refund has failed
+		return money.Money{}, conflict("The payment now holds %s. Reject this request, and submit a new one.", a.Amount)
 	case r.Consent != "" && refusal != nil && r.approvedBy != "":
 		return money.Money{}, conflict("Nothing was changed: %s. Reject this request, and submit a new one.", refusal)
 	case r.Consent != "" && refusal != nil:

@@ -33,8 +33,9 @@ type target struct {
 	disputes         payments.Disputes // of order
 	awaitingApproval int64             // requested refunds of payment, in minor units
 	owed             int64             // the payments.Debt of payment, in minor units
-	orphan           money.Money       // the payment that an event is about, if it has no order
 	settling         string            // the result of pendingSettlement for payment or orphan
+
+	orphan payments.OrphanPayment // the payment that an event is about, if it has no order
 }
 
 // newTarget builds a target without querying the database, which is sufficient for Retry.
@@ -94,7 +95,7 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 
 // loadOrphan reads the open orphan that is t's subject, if there is one.
 func (t *target) loadOrphan(ctx context.Context, db postgres.DB) (err error) {
-	if t.orphan, err = payments.OpenOrphan(ctx, db, t.SubjectID); err != nil || t.orphan.Amount == 0 {
+	if t.orphan, err = payments.OpenOrphan(ctx, db, t.SubjectID); err != nil || t.orphan.Intent == "" {
 		return err
 	}
 	t.settling, err = pendingSettlement(ctx, db, t.SubjectID)
