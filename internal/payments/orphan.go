@@ -50,18 +50,29 @@ type OrphanPayment struct {
 	OrderPublicID string // likewise
 	State         OrphanState
 	Amount        money.Money // captured or authorized
-	Held          money.Money // the part of Amount that has not been refunded or charged back
+	Held          money.Money // the part of Amount that has not been refunded, or lost in a dispute
+	Contested     money.Money // taken by open chargebacks; Held includes it, because winning brings it back
 	Uncaptured    bool
-	Disputed      bool      // it has an open dispute
+	Disputed      bool      // it has an open chargeback or inquiry
 	Note          string    // why it is an orphan
 	CreatedAt     time.Time // at Stripe
 	SeenAt        time.Time
+}
+
+// Available returns the part of Held that no open chargeback has taken.
+func (o OrphanPayment) Available() money.Money {
+	return money.Money{Amount: max(o.Held.Amount-o.Contested.Amount, 0), Currency: o.Held.Currency}
 }
 
 // selectOrphans has defaults for a row that is not an orphan, and for one that 0.5.0 wrote.
 const selectOrphans = `
 	SELECT provider_ref, payment, order_public_id, ` + orphanState + `,
 		(coalesce(amount, 0), coalesce(currency, '')), (coalesce(held, amount, 0), coalesce(currency, '')),
+		((
+			SELECT coalesce(sum(d.amount), 0)::bigint
+			FROM orphan_disputes d
+			WHERE payment_intent = u.provider_ref AND closed_at IS NULL AND NOT starts_with(state, 'warning_')
+		), coalesce(currency, '')),
 		coalesce(uncaptured, note LIKE '%(uncaptured)', false),
 		EXISTS (SELECT FROM orphan_disputes WHERE payment_intent = u.provider_ref AND closed_at IS NULL OFFSET 0),
 		coalesce(note, ''), coalesce(created_at, seen_at), seen_at

@@ -140,6 +140,10 @@ var returnPayment = definition{
 		if t.settling != "" {
 			return unavailable("%s", t.settling)
 		}
+		if t.orphan.Contested.Amount > 0 {
+			return unavailable("A chargeback has taken %s, and Stripe refuses a refund while it is open. "+
+				"Do not repay the customer. If you win the dispute, you can return the payment.", t.orphan.Contested)
+		}
 		return Action{
 			Amount: t.orphan.Held, Irreversible: true,
 			Description: fmt.Sprintf("Refunds or voids %s (%s), which has no order.", t.SubjectID, t.orphan.Held),

@@ -68,7 +68,8 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		"Compare the payment in Stripe with its order. Correct it there, or mark it as settled.",
 		"/admin/payments/reviews")
 	add(e.Orphans, "payment has", "payments have", "no order",
-		"Find out who paid. Return the payment, or mark it as settled if they have the goods or were repaid.",
+		"Find out who paid. Return the payment, or mark it as settled if they have the goods or were repaid. "+
+			adviceOrphanChargeback,
 		"/admin/payments/orphans")
 	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
 		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
@@ -93,7 +94,10 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 	return tasks
 }
 
-const adviceRetrying = "Fix the cause. Retries continue automatically."
+const (
+	adviceRetrying         = "Fix the cause. Retries continue automatically."
+	adviceOrphanChargeback = "If a chargeback is open, wait for its result."
+)
 
 // stuckAdvice returns the way out for an operation of a kind that is stuck for the given reason.
 func stuckAdvice(kind string, reason once.Reason) string {

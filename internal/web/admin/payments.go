@@ -243,7 +243,7 @@ func (a *Admin) orphansList() listing {
 	return listing{
 		path: "payments/orphans", title: "Orphan payments", read: a.readOrphans,
 		lead: "Payments in Stripe that match no order. Unless its order will be sent again, return a payment, " +
-			"or mark it as settled if the customer has the goods or was repaid.",
+			"or mark it as settled if the customer has the goods or was repaid. " + adviceOrphanChargeback,
 	}
 }
 
@@ -257,14 +257,18 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 	table := tableOf(list, func(o payments.OrphanPayment) []field {
 		form, settle := returnURL(o.Intent), actionCell(intentURL(o.Intent), actions.MarkSettled)
 		state, amount := badgeCell("captured"), moneyCell(o.Amount)
+		giveBack := cell{Value: form, Text: "Return payment", URL: form}
+		if held := o.Available(); held != o.Amount {
+			amount.Note = held.Format() + " held"
+		}
 		switch {
 		case o.Uncaptured:
 			state, settle = badgeCell("authorized"), cell{}
+		case o.Contested.Amount > 0:
+			state = badgeCell("disputed")
+			giveBack = cell{Text: "Chargeback open", Note: "Do not repay"}
 		case o.Disputed:
 			state = badgeCell("disputed")
-		}
-		if o.Held != o.Amount {
-			amount.Note = o.Held.Format() + " held"
 		}
 		return []field{
 			col("provider_ref", "Stripe ID", a.stripeCell(o.Intent)),
@@ -276,7 +280,7 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 			col("note", "Details", textCell(o.Note)),
 			num("created_at", "Created", ageCell(o.CreatedAt)),
 			data("seen_at", o.SeenAt),
-			col("return_url", "In Stripe", cell{Value: form, Text: "Return payment", URL: form}),
+			col("return_url", "In Stripe", giveBack),
 			col("settle_url", "Outside Stripe", settle),
 		}
 	})
