@@ -46,6 +46,9 @@ func (d Dispute) IsInquiry() bool { return strings.HasPrefix(d.State, "warning_"
 // without a chargeback.
 func (d Dispute) BlocksShipment() bool { return d.State != "won" && d.State != "warning_closed" }
 
+// HasTakenFunds reports whether the dispute is a chargeback that has not been won.
+func (d Dispute) HasTakenFunds() bool { return d.BlocksShipment() && !d.IsInquiry() }
+
 // Disputes is a list of disputes, newest first.
 type Disputes []Dispute
 
@@ -56,8 +59,11 @@ func (all Disputes) Of(payment string) Disputes {
 
 // CheckShipment returns a Conflict if one of an order's disputes blocks its shipment.
 func (all Disputes) CheckShipment() error {
-	if slices.ContainsFunc(all, Dispute.BlocksShipment) {
+	switch {
+	case slices.ContainsFunc(all, Dispute.HasTakenFunds):
 		return errDisputed
+	case slices.ContainsFunc(all, Dispute.BlocksShipment):
+		return errInquiry
 	}
 	return nil
 }

@@ -50,7 +50,7 @@ func TestDispute_BlocksShipmentUntilWon(t *testing.T) {
 		syncDisputeAs(f, intent, status)
 		err := tryShip(f, order)
 		require.Equal(t, apperr.Conflict, apperr.KindOf(err), status)
-		require.ErrorContains(t, err, "disputed")
+		require.Regexp(t, "is disputed|has an open inquiry", err.Error())
 	}
 
 	requireRefused("needs_response")
@@ -59,6 +59,7 @@ func TestDispute_BlocksShipmentUntilWon(t *testing.T) {
 	for _, status := range []string{"warning_needs_response", "under_review", "lost"} {
 		requireRefused(status)
 		require.Equal(t, once.Stuck, f.Retry(queued).State, "a retry must not ship it")
+		require.Equal(t, payments.ReasonDisputed, f.Op(queued).Reason)
 	}
 	require.Zero(t, f.Messages(orders.TopicShipped))
 	unshipped, err := f.Orders.List(t.Context(), orders.Filter{Condition: payments.Unshipped, Limit: 1})

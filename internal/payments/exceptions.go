@@ -33,6 +33,8 @@ type Exceptions struct {
 	ExpiringAuthorizations int64 `json:"expiring_authorizations"`
 	// ExpiringCursor is the ListFilter.After at which those authorizations start, or 0 if there are none.
 	ExpiringCursor int64 `json:"-"`
+	// Inquiries counts the Disputes that are not chargebacks.
+	Inquiries int64 `json:"-"`
 }
 
 // ByType returns the count of every type, including those that are zero.
@@ -50,7 +52,7 @@ func (e Exceptions) ByType() map[ExceptionType]int64 {
 func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 	rows, _ := db.Query(ctx, `
 		WITH actionable_disputes AS (
-			SELECT
+			SELECT state
 			FROM `+allDisputes+`
 			WHERE closed_at IS NULL AND state IN ('needs_response', 'warning_needs_response')
 		), expiring AS (
@@ -65,7 +67,8 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 			(SELECT count(*) FROM unclaimed_intents u WHERE `+isOpenOrphan+`),
 			(SELECT count(*) FROM debts),
 			(SELECT count(*) FROM expiring),
-			(SELECT coalesce(max(id) + 1, 0) FROM expiring)`)
+			(SELECT coalesce(max(id) + 1, 0) FROM expiring),
+			(SELECT count(*) FROM actionable_disputes WHERE state = 'warning_needs_response')`)
 	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Exceptions])
 	if err != nil {
 		return open, fmt.Errorf("counting payment exceptions: %w", err)

@@ -34,6 +34,8 @@ var (
 	errNotCaptured = apperr.New(apperr.Conflict, "The capture failed. Ship the order again to retry it.")
 	errDisputed    = apperr.New(apperr.Conflict,
 		"The order cannot ship because a payment is disputed. It can ship only if the dispute is won.")
+	errInquiry = apperr.New(apperr.Conflict,
+		"The order cannot ship because a payment has an open inquiry. It can ship if that closes without a chargeback.")
 )
 
 // ShipmentRequest is a request to ship an order. The actor must be allowed to capture its payment.
@@ -234,7 +236,7 @@ func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (
 		}
 		if refusal, ok := errors.AsType[*apperr.Error](err); ok && refusal.Kind == apperr.Conflict {
 			reason := ReasonNotPaid
-			if errors.Is(err, errDisputed) {
+			if errors.Is(err, errDisputed) || errors.Is(err, errInquiry) {
 				reason = ReasonDisputed
 			} else if refusal.Type == typeInDoubt {
 				reason = ReasonPaymentInDoubt

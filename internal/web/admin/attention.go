@@ -62,8 +62,11 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		"/admin/operations?abandon=too_late")
 
 	e := o.exceptions
-	add(e.Disputes, "dispute needs", "disputes need", "a response",
+	add(e.Disputes-e.Inquiries, "dispute needs", "disputes need", "a response",
 		"Submit evidence in Stripe before the deadline, or accept the dispute there.", "/admin/payments/disputes")
+	add(e.Inquiries, "inquiry needs", "inquiries need", "a response",
+		"No money has been taken. Respond in Stripe before the deadline, or it may become a chargeback.",
+		"/admin/payments/disputes")
 	add(e.Reviews, "payment has", "payments have", "an unexpected amount",
 		"Compare the payment in Stripe with its order. Correct it there, or mark it as settled.",
 		"/admin/payments/reviews")
@@ -143,7 +146,8 @@ func stuckAdvice(kind string, reason once.Reason) string {
 	case payments.ReasonOutOfStock:
 		return "Hold the parcel. Restock and ship the order again, or refund it and abandon the shipment."
 	case payments.ReasonDisputed:
-		return "Hold the parcel. Ship the order again if the dispute is won, or abandon the shipment if it is lost."
+		return "Hold the parcel. Ship the order again if the dispute is won or the inquiry closes. " +
+			"Abandon the shipment if the dispute is lost."
 	case payments.ReasonPaymentInDoubt:
 		return "Hold the parcel and check the payment in Stripe. To send it anyway, ship the order again."
 	case payments.ReasonAmountMismatch:

@@ -61,6 +61,7 @@ var shopReasons = map[once.Reason]reasonText{
 
 	// A stuck operation is explained by its error message.
 	payments.ReasonRequestRejected:   {label: "Rejected by Stripe"},
+	payments.ReasonDisputed:          {label: "Dispute or inquiry"},
 	payments.ReasonServerError:       {label: "Error at Stripe"},
 	payments.ReasonRefundUnconfirmed: {label: "Refund not confirmed"},
 	oncestripe.ReasonUnroutedEvent:   {label: "Event not stored"},

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"once"
 	"shop/internal/backoffice/actions"
@@ -162,7 +163,7 @@ func (a *Admin) readReviews(ctx context.Context, q query) (listResult, error) {
 func (a *Admin) disputesList() listing {
 	return listing{
 		path: "payments/disputes", title: "Disputes", read: a.readDisputes,
-		lead: "Payments that customers have disputed with their bank. Submit evidence in the Stripe Dashboard.",
+		lead: "Chargebacks, which take the money, and inquiries, which do not. Respond in the Stripe Dashboard.",
 	}
 }
 
@@ -176,6 +177,10 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 		if d.ClosedAt == nil {
 			due = countdownCell(d.EvidenceDueAt)
 		}
+		state := badgeCell(d.State)
+		if d.IsInquiry() {
+			state.Text = disputeLabel(d)
+		}
 		order := optionalOrderCell(d.OrderID)
 		if d.OrderID == 0 {
 			order.Note = ui.ShortKey(d.PaymentIntent)
@@ -184,7 +189,7 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 			col("id", "Dispute", a.stripeCell(d.ID)),
 			col("order", "Order", order),
 			data("payment", d.Payment),
-			col("state", "State", badgeCell(d.State)),
+			col("state", "State", state),
 			num("amount", "Amount", moneyCell(d.Amount)),
 			data("currency", d.Amount.Currency),
 			col("reason", "Reason", textCell(ui.Humanize(d.Reason))),
@@ -197,8 +202,20 @@ func (a *Admin) readDisputes(ctx context.Context, q query) (listResult, error) {
 	return listResult{fields: fields, next: next, sections: oneSection("disputes", table, "No disputes.")}, err
 }
 
-// mainDispute returns the newest dispute that blocks shipment, or else the newest. disputes must not be empty.
+// disputeLabel returns a label such as "dispute won" or "inquiry needs response".
+func disputeLabel(d payments.Dispute) string {
+	if d.IsInquiry() {
+		return "inquiry " + ui.Humanize(strings.TrimPrefix(d.State, "warning_"))
+	}
+	return "dispute " + ui.Humanize(d.State)
+}
+
+// mainDispute returns the newest dispute that has taken funds, or else that blocks shipment, or else the newest.
+// disputes must not be empty.
 func mainDispute(disputes payments.Disputes) payments.Dispute {
+	if i := slices.IndexFunc(disputes, payments.Dispute.HasTakenFunds); i >= 0 {
+		return disputes[i]
+	}
 	return disputes[max(0, slices.IndexFunc(disputes, payments.Dispute.BlocksShipment))]
 }
 
@@ -216,13 +233,16 @@ func withDispute(state cell, disputes payments.Disputes) cell {
 		return state
 	}
 	d := mainDispute(disputes)
-	if d.BlocksShipment() {
+	switch {
+	case d.HasTakenFunds():
 		state.Text, state.Tone = "disputed", ui.NoticeDanger
+	case d.BlocksShipment():
+		state.Text, state.Tone = "inquiry", ui.NoticeWarn
 	}
 	if state.Note != "" {
 		state.Note += ", "
 	}
-	state.Note += "dispute " + ui.Humanize(d.State)
+	state.Note += disputeLabel(d)
 	return state
 }
 
@@ -234,7 +254,11 @@ func (a *Admin) explainDisputes(ctx context.Context, op once.Operation) (text st
 	}
 	byOrder, err := payments.DisputesByOrder(ctx, a.Pool, payment.OrderID)
 	for _, d := range byOrder[payment.OrderID].Of(payment.PublicID) {
-		text += " " + sentence("The customer disputed "+d.Amount.Format()+" of this payment", ui.Humanize(d.State))
+		action, state := "The customer disputed ", ui.Humanize(d.State)
+		if d.IsInquiry() {
+			action, state = "The customer's bank asked about ", disputeLabel(d)
+		}
+		text += " " + sentence(action+d.Amount.Format()+" of this payment", state)
 	}
 	return text, err
 }
@@ -268,7 +292,7 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 			state = badgeCell("disputed")
 			giveBack = cell{Text: "Chargeback open", Note: "Do not repay"}
 		case o.Disputed:
-			state = badgeCell("disputed")
+			state = cell{Value: "disputed", Text: "inquiry", Badge: true, Tone: ui.NoticeWarn}
 		}
 		return []field{
 			col("provider_ref", "Stripe ID", a.stripeCell(o.Intent)),
