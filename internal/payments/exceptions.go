@@ -20,6 +20,7 @@ const (
 	ExceptionReview                ExceptionType = "review"
 	ExceptionOrphan                ExceptionType = "orphan"
 	ExceptionOwedRefund            ExceptionType = "owed_refund"
+	ExceptionPendingRefund         ExceptionType = "pending_refund"
 	ExceptionExpiringAuthorization ExceptionType = "expiring_authorization"
 )
 
@@ -35,6 +36,10 @@ type Exceptions struct {
 	ExpiringCursor int64 `json:"-"`
 	// Inquiries counts the Disputes that are not chargebacks.
 	Inquiries int64 `json:"-"`
+	// PendingRefunds were made in Stripe, and have been pending for over a week.
+	PendingRefunds int64 `json:"pending_refunds"`
+	// PendingCursor is the ListFilter.After at which those refunds start, or 0 if there are none.
+	PendingCursor int64 `json:"-"`
 }
 
 // ByType returns the count of every type, including those that are zero.
@@ -44,9 +49,15 @@ func (e Exceptions) ByType() map[ExceptionType]int64 {
 		ExceptionReview:                e.Reviews,
 		ExceptionOrphan:                e.Orphans,
 		ExceptionOwedRefund:            e.OwedRefunds,
+		ExceptionPendingRefund:         e.PendingRefunds,
 		ExceptionExpiringAuthorization: e.ExpiringAuthorizations,
 	}
 }
+
+// isOverdueRefund is true if the row r of refunds is an ExceptionPendingRefund. A refund that the shop has requested
+// needs no exception, because its operation has a deadline.
+const isOverdueRefund = `r.state = 'requested' AND r.op_key IS NULL
+	AND coalesce(r.provider_created_at, r.created_at) < (SELECT clock_timestamp() - interval '7 days')`
 
 // OpenExceptions counts the open exceptions. It reads none that has ended.
 func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
@@ -61,6 +72,10 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 			WHERE state = 'authorized'
 				AND least(created_at, authorized_at) < (SELECT clock_timestamp() - interval '5 days')
 				AND NOT EXISTS (SELECT FROM captures c WHERE c.payment_id = p.id AND c.state = 'requested')
+		), requested_refunds AS MATERIALIZED ( -- keeps the planner off the index on op_key, which has finished refunds
+			SELECT * FROM refunds WHERE state = 'requested'
+		), overdue AS (
+			SELECT id FROM requested_refunds r WHERE `+isOverdueRefund+`
 		)
 		SELECT (SELECT count(*) FROM actionable_disputes),
 			(SELECT count(*) FROM payment_reviews WHERE `+isOpenReview+`),
@@ -68,7 +83,9 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 			(SELECT count(*) FROM debts),
 			(SELECT count(*) FROM expiring),
 			(SELECT coalesce(max(id) + 1, 0) FROM expiring),
-			(SELECT count(*) FROM actionable_disputes WHERE state = 'warning_needs_response')`)
+			(SELECT count(*) FROM actionable_disputes WHERE state = 'warning_needs_response'),
+			(SELECT count(*) FROM overdue),
+			(SELECT coalesce(max(id) + 1, 0) FROM overdue)`)
 	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Exceptions])
 	if err != nil {
 		return open, fmt.Errorf("counting payment exceptions: %w", err)

@@ -54,6 +54,7 @@ type Refund struct {
 	CreatedAt      time.Time
 	FinalizedAt    *time.Time
 	ReversedAt     *time.Time // set if it failed after it had succeeded
+	Overdue        bool       // it is an ExceptionPendingRefund
 }
 
 // pendingInStripe reports whether r was created in Stripe and has not ended. No operation follows it, so a sync must.
@@ -355,6 +356,7 @@ func RefundedOrders(ctx context.Context, db postgres.DB, orderIDs []int64) (map[
 const selectRefunds = `
 	SELECT r.id, r.public_id, r.order_id,
 		(SELECT order_public_id FROM charges WHERE op_key = p.op_key) AS order_public_id,
+		` + isOverdueRefund + ` AS overdue,
 		r.payment_id, p.public_id AS payment, p.provider_ref AS payment_intent,
 		coalesce(r.op_key, '') AS op_key, coalesce(r.provider_ref, '') AS provider_ref,
 		(r.amount, r.currency) AS amount, r.state, r.reason, r.requested_by,

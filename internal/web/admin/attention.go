@@ -74,6 +74,8 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		"Find out who paid. Return the payment, or mark it as settled if they have the goods or were repaid. "+
 			adviceOrphanChargeback,
 		"/admin/payments/orphans")
+	add(e.PendingRefunds, "refund has", "refunds have", "been pending for over a week",
+		advicePendingRefund, fmt.Sprintf("/admin/refunds?state=requested&after=%d", e.PendingCursor))
 	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
 		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
 	add(e.OwedRefunds, "refund is", "refunds are", "owed",
@@ -100,7 +102,14 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 const (
 	adviceRetrying         = "Fix the cause. Retries continue automatically."
 	adviceOrphanChargeback = "If a chargeback is open, wait for its result."
+	advicePendingRefund    = "Check your Stripe balance: a refund stays pending while it is too low. Add funds, or " +
+		"ask Stripe support. Do not repay the customer, because the refund can still succeed."
 )
+
+// isPendingRefund reports whether an operation that waits for the given reason has a refund pending at Stripe.
+func isPendingRefund(kind string, reason once.Reason) bool {
+	return reason == payments.ReasonProcessing && (kind == payments.RefundKind || kind == payments.ReturnKind)
+}
 
 // stuckAdvice returns the way out for an operation of a kind that is stuck for the given reason.
 func stuckAdvice(kind string, reason once.Reason) string {
@@ -200,6 +209,8 @@ func (o overviewData) operationTask(g onceadmin.AttentionGroup) views.Task {
 	status, advice := "past the deadline", adviceRetrying
 	if g.Stuck {
 		status, advice = "stuck", stuckAdvice(g.Kind, g.Reason)
+	} else if isPendingRefund(g.Kind, g.Reason) {
+		advice = advicePendingRefund
 	}
 	t := views.Task{
 		Title:  kindLabel(g.Kind) + ": " + ui.CountOf(g.Count, "operation is ", "operations are ") + status,

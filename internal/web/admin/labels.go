@@ -153,6 +153,8 @@ func explainNextStep(op once.Operation, now time.Time) string {
 	case op.State == once.Waiting && op.Reason == payments.ReasonRequiresAction &&
 		effects.KindNamed(op.Kind).MovesMoney:
 		return "If the customer has not authenticated by " + due + ", the payment is canceled."
+	case op.State == once.Waiting && isPendingRefund(op.Kind, op.Reason):
+		return "It will be checked again at " + due + ". " + advicePendingRefund
 	case op.State == once.Waiting:
 		return "It will be retried with the same key at " + due + "."
 	case op.State == once.Stuck:

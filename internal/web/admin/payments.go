@@ -79,10 +79,14 @@ func (a *Admin) readRefunds(ctx context.Context, q query) (listResult, error) {
 	list, next := paginateByID(list, q.limit, func(r payments.Refund) int64 { return r.ID })
 
 	table := tableOf(list, func(r payments.Refund) []field {
+		state := withNote(badgeCell(r.State), r.FailureMessage)
+		if r.Overdue {
+			state.Note = "pending in Stripe for over a week"
+		}
 		return []field{
 			col("id", "Refund", shortIDCell(r.PublicID, operationURL(r.OpKey))),
 			col("order", "Order", orderCell(r.OrderID)),
-			col("state", "State", withNote(badgeCell(r.State), r.FailureMessage)),
+			col("state", "State", state),
 			num("amount", "Amount", moneyCell(r.Amount)),
 			data("currency", r.Amount.Currency),
 			col("reason", "Reason", withNote(textCell(r.Reason), "by "+r.RequestedBy)),
