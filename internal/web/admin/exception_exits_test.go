@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,6 +56,7 @@ const (
 
 var (
 	owed     = exceptionTypes{payments.ExceptionOwedRefund}
+	overdue  = exceptionTypes{payments.ExceptionPendingRefund}
 	orphan   = exceptionTypes{payments.ExceptionOrphan}
 	review   = exceptionTypes{payments.ExceptionReview}
 	dispute  = exceptionTypes{payments.ExceptionDispute}
@@ -62,6 +64,7 @@ var (
 
 	exceptionLists = map[payments.ExceptionType]string{
 		payments.ExceptionOwedRefund:            "/admin/payments/owed",
+		payments.ExceptionPendingRefund:         "/admin/refunds?state=requested",
 		payments.ExceptionOrphan:                "/admin/payments/orphans",
 		payments.ExceptionReview:                "/admin/payments/reviews",
 		payments.ExceptionDispute:               "/admin/payments/disputes",
@@ -88,6 +91,9 @@ var (
 		{"wrong charge, repaid", review, overcharge, month, markSettled("amount", "36.10"), 3610},
 		{"wrong payment, settled", review, misrecordedPayment, month, markSettled(), 3600},
 		{"wrong refund, settled", review, misrecordedRefund(pt.Visa), month, markSettled(), 3100},
+
+		{"funds added", overdue, oldPendingRefund, month, addFunds, 3100},
+		{"failed, repaid", overdue, oldPendingRefund, month, failAndRepay, 3600},
 
 		{"accepted", dispute, paidWith(disputedCard), month, acceptDispute, 3600},
 
@@ -380,4 +386,23 @@ func oldAuthorization(f *fixture) string {
 	intent := f.IntentID(f.Authorized())
 	f.Advance(5*day + time.Hour)
 	return intent
+}
+
+func oldPendingRefund(f *fixture) string {
+	intent, _ := f.pendingRefund()
+	f.Advance(7*day + time.Hour)
+	return intent
+}
+
+// listedRefund returns the Stripe ID of a list's first refund.
+func listedRefund(list response) string { return path.Base(list.href("main a[href*='/re_']")) }
+
+func addFunds(b *browser, list response, _ string) {
+	b.SetRefundStatus(listedRefund(list), "succeeded", "")
+}
+
+func failAndRepay(b *browser, list response, intent string) {
+	b.SetRefundStatus(listedRefund(list), "failed", "insufficient_funds")
+	b.catchUp()
+	markSettled("amount", "5.00")(b, b.openList(payments.ExceptionOwedRefund), intent)
 }
