@@ -17,6 +17,7 @@ var refusalDetails = map[string]string{
 	"charge_disputed":         "the payment is disputed and cannot be refunded",
 	"refund_disputed_payment": "the payment is disputed and cannot be refunded",
 	"charge_not_refundable":   "Stripe does not allow this payment to be refunded",
+	"earlier_refund_failed":   "Stripe refuses to refund this payment because an earlier refund of it has failed",
 	"payment_not_captured":    "the payment has not been paid or captured",
 	"invalid_amount":          "Stripe cannot refund this amount",
 }
@@ -27,6 +28,10 @@ func refusalCode(e *Error, status stripe.PaymentIntentStatus) string {
 	switch {
 	case e.Status != http.StatusBadRequest && e.Status != http.StatusPaymentRequired:
 		return ""
+	case strings.Contains(e.Message, "previous attempt to refund"):
+		// Only the message identifies this refusal. It has been reported without a code, and with the misleading code
+		// charge_already_refunded: https://github.com/Automattic/woocommerce-payments/issues/2286
+		return "earlier_refund_failed"
 	case refusalDetails[e.Code] != "":
 		return e.Code
 	case status != stripe.PaymentIntentStatusSucceeded: // Stripe sends no code for this refusal

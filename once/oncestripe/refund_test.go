@@ -307,6 +307,19 @@ func TestRefund_FailsAfterAnyExecutedError(t *testing.T) {
 	require.Equal(t, once.Failed, start(t, paid, rejectRefunds(e)).run().Outcome)
 }
 
+// Reports of this refusal differ in its code, and do not show its headers.
+// https://github.com/Automattic/woocommerce-payments/issues/2286
+func TestRefund_FailsIfRefusedBecauseOfAnEarlierFailure(t *testing.T) {
+	t.Parallel()
+	for _, e := range []Error{{}, {Executed: true}, {Code: "charge_already_refunded"}} {
+		e.responded, e.Status, e.Type = true, http.StatusBadRequest, "invalid_request_error"
+		e.Message = "A previous attempt to refund charge ch_1 to card card_1 failed."
+		s := start(t, paid, rejectRefunds(&e))
+		require.Equal(t, once.Failed, s.run().Outcome)
+		require.Equal(t, "ended earlier_refund_failed", s.marker())
+	}
+}
+
 // Stripe can reject a request before it looks up the key: https://docs.stripe.com/error-low-level
 func TestRefund_UnexecutedRefusalDoesNotHideAnEarlier500(t *testing.T) {
 	t.Parallel()
