@@ -65,7 +65,8 @@ func (c *Client) refund(ctx context.Context, op *once.Op, p RefundParams) (Objec
 	switch {
 	case refund.Status == stripe.RefundStatusFailed, refund.Status == stripe.RefundStatusCanceled:
 		return object, Decide(op, &Failure{
-			Outcome: once.Failed, Code: "refund_failed", Detail: "the card issuer did not accept the refund",
+			Outcome: once.Failed, Code: "refund_failed",
+			Detail: DescribeRefundFailure(string(refund.Status), string(refund.FailureReason)),
 		})
 	case !p.Remainder && refund.Amount != p.Amount:
 		return object, amountMismatch(refund.ID, refund.Amount, refund.Currency, p.Amount)

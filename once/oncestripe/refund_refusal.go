@@ -61,3 +61,24 @@ func (r refundRun) failure(refusal string) *Failure {
 	}
 	return f
 }
+
+// failureDetails explains the values of a refund's failure_reason: https://docs.stripe.com/refunds#failed-refunds
+var failureDetails = map[string]string{
+	"charge_for_pending_refund_disputed": "the customer disputed the payment while the refund was pending",
+	"declined":                           "the refund was declined by one of Stripe's financial partners",
+	"expired_or_canceled_card":           "the card has expired or was closed",
+	"insufficient_funds":                 "the Stripe balance stayed too low to pay the refund",
+	"lost_or_stolen_card":                "the card was reported lost or stolen",
+	"merchant_request":                   "the refund was stopped at the merchant's request",
+	"unknown":                            "the refund failed, and Stripe gives no reason",
+}
+
+// DescribeRefundFailure tells an operator why a refund has the status "failed" or "canceled", in a lowercase clause
+// such as "the card has expired or was closed". The arguments are the refund's status and failure_reason. A reason
+// that this package does not know is included as it is.
+func DescribeRefundFailure(status, reason string) string {
+	if status == string(stripe.RefundStatusCanceled) {
+		return "the refund was canceled in Stripe"
+	}
+	return cmp.Or(failureDetails[cmp.Or(reason, "unknown")], "the refund failed in Stripe: "+reason)
+}
