@@ -16,9 +16,9 @@ import (
 )
 
 // Debt is what a payment's customer is owed, because a refund was refused or has failed. It lasts until the refund is
-// reissued, charged back or settled. An abandoned refund is not owed.
+// reissued, charged back or settled. A refund that was abandoned, or canceled in Stripe, is not owed.
 //
-// The database computes the amount; see update_debt in migrations/0038_track_payment_exceptions.sql.
+// The database computes the amount; see update_debt in migrations/0040_correct_debts.sql.
 type Debt struct {
 	PaymentIntent string
 	Payment       string   // public ID
