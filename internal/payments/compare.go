@@ -103,7 +103,7 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 	switch {
 	case err != nil:
 		return FindingNone, local, err
-	case stripe.Unsuccessful(remote) && local.State == StateFailed:
+	case stripe.Unsuccessful(remote) && local.FailureCode != "": // recorded as failed, with its cause
 		return FindingNone, local, nil
 	case !found, stripe.Unsuccessful(remote):
 		return FindingStale, local, nil

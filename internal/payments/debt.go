@@ -25,22 +25,37 @@ type Debt struct {
 	OpKey         once.Key // the payment's charge
 	OrderID       int64
 	Amount        money.Money // at most what the payment still holds
-	Cause         string      // why the latest refund failed
+	Cause         string      // why the refund failed
 	Since         time.Time   // when that failure was recorded
+	FailureCode   string      // the Refund.FailureCode that decides the Advice
 }
 
+// Advice tells an operator, in full sentences, how to pay the debt.
+func (d Debt) Advice() string { return refundAdvice(d.FailureCode) }
+
 // selectDebts starts from debts, whatever the statistics say, because OFFSET 0 keeps each join a lookup.
+//
+// A debt's cause is normally the payment's latest failure. But once a refund has failed, Stripe may refuse further
+// refunds for that reason alone. Such a refusal decides the advice, and the refund that failed remains the cause.
+// A refusal has no provider_ref, and no code either if 0.5.0 has recorded it.
 const selectDebts = `
-	SELECT p.provider_ref, p.public_id, p.op_key, p.order_id, (d.amount, p.currency), failure.cause, failure.at
+	SELECT p.provider_ref, p.public_id, p.op_key, p.order_id, (d.amount, p.currency),
+		failure.cause, failure.at, failure.code
 	FROM debts d
 	CROSS JOIN LATERAL (SELECT * FROM payments WHERE id = d.payment_id OFFSET 0) p
 	CROSS JOIN LATERAL (
 		SELECT coalesce(failure_message, 'the refund failed in Stripe') AS cause,
-			coalesce(reversed_at, finalized_at) AS at
-		FROM (SELECT * FROM refunds WHERE order_id = p.order_id OFFSET 0) r
-		WHERE payment_id = p.id AND state = 'failed'
+			coalesce(reversed_at, finalized_at) AS at,
+			CASE WHEN blocked THEN 'earlier_refund_failed' ELSE code END AS code
+		FROM (
+			SELECT *, bool_or(code = 'earlier_refund_failed') OVER (PARTITION BY payment_id) AS blocked
+			FROM refunds, coalesce(failure_code, '') AS code
+			WHERE order_id = p.order_id
+			OFFSET 0
+		) r
+		WHERE payment_id = p.id AND state = 'failed' AND code <> 'canceled'
 			AND (SELECT outcome FROM once_operations WHERE op_key = r.op_key) IS DISTINCT FROM 'canceled'
-		ORDER BY at DESC
+		ORDER BY provider_ref IS NULL AND (blocked OR r.code IN ('', 'charge_already_refunded')), at DESC
 		LIMIT 1
 	) failure
 	WHERE `

@@ -36,7 +36,7 @@ func (s *Service) refund(ctx context.Context, op *once.Op, p RefundParams) (Refu
 	}
 
 	finalize := func(ctx context.Context, tx pgx.Tx, cause error) error {
-		return finalizeRefund(ctx, tx, op.Key, p.OrderID, result, cause)
+		return finalizeRefund(ctx, tx, op.Key, p.OrderID, result, failureOfRequest(refunded, cause))
 	}
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return finalize(ctx, tx, nil) })
 	op.OnFailure(finalize)

@@ -50,6 +50,7 @@ type Refund struct {
 	State          string // StateRequested, StateSucceeded or StateFailed
 	Reason         string
 	RequestedBy    string
+	FailureCode    string // Stripe's failure_reason or a refusal's code, if known; see also Canceled
 	FailureMessage string
 	CreatedAt      time.Time
 	FinalizedAt    *time.Time
@@ -206,13 +207,13 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 	if err := recordFailedDuplicate(ctx, tx, pay, r); err != nil {
 		return err
 	}
-	state := refundState(r)
+	state, failure := refundState(r), failureOfRefund(r)
 	_, err = tx.Exec(ctx, `
 		INSERT INTO refunds (public_id, provider_ref, order_id, payment_id, amount, currency, state, requested_by,
-			reason, finalized_at)
-		VALUES ($1, $1, $2, $3, $4, $5, $6, $7, 'created in Stripe',
+			reason, failure_code, failure_message, finalized_at)
+		VALUES ($1, $1, $2, $3, $4, $5, $6, $7, 'created in Stripe', $8, $9,
 			CASE WHEN $6 <> 'requested' THEN clock_timestamp() END)`,
-		r.ID, pay.OrderID, pay.ID, r.Amount, r.Currency, state, actorProvider)
+		r.ID, pay.OrderID, pay.ID, r.Amount, r.Currency, state, actorProvider, failure.code, failure.message)
 	if err != nil || state != StateSucceeded {
 		return insertError(r.ID, err)
 	}
@@ -236,35 +237,36 @@ func finalizeImportedRefund(ctx context.Context, tx pgx.Tx, local Refund, remote
 	if !local.pendingInStripe() || refundState(remote) == StateRequested {
 		return nil
 	}
-	var failure *string
-	if stripe.Unsuccessful(remote) {
-		failure = new("the refund ended in Stripe with the status " + string(remote.Status))
-	}
+	failure := failureOfRefund(remote)
 	_, err := tx.Exec(ctx, `
 		UPDATE refunds
-		SET `+setFinalized+`
-		WHERE id = @id`, pgx.NamedArgs{"id": local.ID, "failure": failure})
+		SET failure_code = @code, `+setFinalized+`
+		WHERE id = @id`, pgx.NamedArgs{"id": local.ID, "code": failure.code, "failure": failure.message})
 	if err != nil {
 		return fmt.Errorf("finalizing refund %s: %w", local.PublicID, err)
 	}
-	if failure != nil {
+	if stripe.Unsuccessful(remote) {
 		return publish(ctx, tx, TopicRefundFailed, local.OrderID, local.params())
 	}
 	return recordRefunded(ctx, tx, local.params())
 }
 
-// finalizeRefund ends the request and publishes its result. cause is the handler's error.
-func finalizeRefund(ctx context.Context, tx pgx.Tx, key once.Key, orderID int64, r RefundResult, cause error) error {
+// finalizeRefund ends the request and publishes its result.
+func finalizeRefund(
+	ctx context.Context, tx pgx.Tx, key once.Key, orderID int64, r RefundResult, failure refundFailure,
+) error {
 	if err := lockOrderPayments(ctx, tx, orderID); err != nil {
 		return err
 	}
 	var id string
 	err := tx.QueryRow(ctx, `
 		UPDATE refunds
-		SET provider_ref = nullif(@ref, ''), amount = @amount, `+setFinalized+`
+		SET provider_ref = nullif(@ref, ''), amount = @amount, failure_code = @code, `+setFinalized+`
 		WHERE op_key = @key AND state = 'requested'
 		RETURNING public_id`,
-		pgx.NamedArgs{"key": key, "ref": r.Refund, "amount": r.Amount, "failure": failureMessage(cause)}).Scan(&id)
+		pgx.NamedArgs{
+			"key": key, "ref": r.Refund, "amount": r.Amount, "code": failure.code, "failure": failure.message,
+		}).Scan(&id)
 	if err != nil {
 		return fmt.Errorf("finalizing refund %s: %w", key, err)
 	}
@@ -360,6 +362,7 @@ const selectRefunds = `
 		r.payment_id, p.public_id AS payment, p.provider_ref AS payment_intent,
 		coalesce(r.op_key, '') AS op_key, coalesce(r.provider_ref, '') AS provider_ref,
 		(r.amount, r.currency) AS amount, r.state, r.reason, r.requested_by,
+		coalesce(r.failure_code, '') AS failure_code,
 		coalesce(r.failure_message, '') AS failure_message, r.created_at, r.finalized_at, r.reversed_at
 	FROM refunds r
 	JOIN payments p ON p.id = r.payment_id

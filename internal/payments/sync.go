@@ -147,21 +147,23 @@ type RefundReversed struct {
 // reverseRefund marks a succeeded refund as failed, which makes its amount refundable again. Its operation keeps
 // its outcome. See https://docs.stripe.com/refunds#failed-refunds.
 func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment, remote *sdk.Refund) error {
-	const message = "the refund failed after it had succeeded, so the customer did not receive it"
 	if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
 		return err
 	}
 	refund, found, err := queryRefund(ctx, tx, `r.provider_ref = $1 AND r.state = 'succeeded'`, remote.ID)
-	if err != nil || !found {
+	if err != nil {
 		return err
 	}
+	if !found {
+		return backfillFailure(ctx, tx, remote)
+	}
 
-	reversed := RefundReversed{RefundParams: refund.params()}
+	reversed, failure := RefundReversed{RefundParams: refund.params()}, failureOfRefund(remote)
 	err = tx.QueryRow(ctx, `
 		UPDATE refunds
-		SET state = 'failed', failure_message = $2, reversed_at = clock_timestamp()
+		SET state = 'failed', failure_code = $2, failure_message = $3, reversed_at = clock_timestamp()
 		WHERE id = $1
-		RETURNING reversed_at`, refund.ID, message).Scan(&reversed.ReversedAt)
+		RETURNING reversed_at`, refund.ID, failure.code, failure.message).Scan(&reversed.ReversedAt)
 	if err != nil {
 		return fmt.Errorf("reversing refund %s: %w", refund.PublicID, err)
 	}
@@ -172,7 +174,7 @@ func (s *Service) reverseRefund(ctx context.Context, tx pgx.Tx, payment Payment,
 
 	s.log.ErrorContext(ctx, "refund reversed", "order", refund.OrderID, "refund", refund.PublicID)
 	if refund.OpKey != "" {
-		check := once.CallInfo{Name: "retrieve", Result: string(remote.Status), Error: message}
+		check := once.CallInfo{Name: "retrieve", Result: string(remote.Status), Error: *failure.message}
 		err := onceadmin.NewCommands(tx).RecordCall(ctx, refund.OpKey, opstore.SourceWebhook, check)
 		if err != nil {
 			return err
