@@ -191,9 +191,6 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 			return err // its operation will record it
 		}
 		if !found {
-			if err := warnOfRefund(ctx, tx, r); err != nil {
-				return err
-			}
 			return createRefund(ctx, tx, s.ops, pay, RefundRequest{
 				ID: id, Amount: r.Amount,
 				Reason: reasonRecovered, Actor: actorRecovery, Source: opstore.SourceReconcile,
@@ -277,6 +274,9 @@ func finalizeRefund(
 	}
 	if refund.State == StateFailed {
 		return publish(ctx, tx, TopicRefundFailed, refund.OrderID, refund.params())
+	}
+	if err := warnIfSettled(ctx, tx, refund.PaymentIntent); err != nil {
+		return err
 	}
 	return recordRefunded(ctx, tx, refund.params())
 }

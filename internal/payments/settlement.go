@@ -246,8 +246,8 @@ func warnOfRefund(ctx context.Context, tx pgx.Tx, r *sdk.Refund) error {
 	return warnIfSettled(ctx, tx, stripe.IntentID(r.PaymentIntent))
 }
 
-// warnIfSettled raises an alert if a PaymentIntent has a settlement. Call it once for each refund or dispute that the
-// shop did not cause, so that a dismissed alert does not come back.
+// warnIfSettled raises an alert if a PaymentIntent has a settlement. Call it once for each refund or dispute, so that a
+// dismissed alert does not come back.
 func warnIfSettled(ctx context.Context, tx pgx.Tx, intent string) error {
 	tag, err := tx.Exec(ctx, `
 		UPDATE settlements
