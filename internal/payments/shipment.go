@@ -14,6 +14,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
+	"shop/internal/platform/postgres"
 )
 
 // ShipmentKind is the operation that marks an order shipped once its payment is captured. Its identity is only the
@@ -60,7 +61,7 @@ func ShipmentKey(orderPublicID string) once.Key {
 
 // RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
 // updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, disputed,
-// being settled, erased or out of stock. The caller must roll tx back on error.
+// owed in full, being settled, erased or out of stock. The caller must roll tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it, or is a Conflict if that is held for doubts which
@@ -175,10 +176,7 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 
 	switch order.State {
 	case orders.Paid:
-		if refunded, err := isFullyRefunded(ctx, tx, orderID, refundScope{pending: true}); err != nil || !refunded {
-			return err
-		}
-		return apperr.New(apperr.Conflict, "The order cannot ship because it is fully refunded.")
+		return CheckNotRefunded(ctx, tx, orderID)
 	case orders.Authorized:
 		live, found, err := queryCapture(ctx, tx, "c.order_id = $1 AND c.state <> 'failed'", orderID)
 		switch {
@@ -196,6 +194,23 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 		return pendingError("The order cannot ship because it has not been paid yet.")
 	}
 	return apperr.New(apperr.Conflict, "The order cannot ship because it has not been paid.")
+}
+
+// CheckNotRefunded returns a Conflict if a paid order cannot ship because all of its money, apart from tips, has gone
+// back to the customer, is on its way back, or is owed.
+func CheckNotRefunded(ctx context.Context, db postgres.DB, orderID int64) error {
+	promised, err := isFullyRefunded(ctx, db, orderID, refundScope{pending: true, owed: true})
+	if err != nil || !promised {
+		return err
+	}
+	switch refunded, err := isFullyRefunded(ctx, db, orderID, refundScope{pending: true}); {
+	case err != nil:
+		return err
+	case refunded:
+		return apperr.New(apperr.Conflict, "The order cannot ship because it is fully refunded or repaid.")
+	}
+	return apperr.New(apperr.Conflict, "The order cannot ship because a refund failed, and all that is left of its "+
+		"payment is owed to the customer. If they take the goods instead, mark the payment as settled with 0.")
 }
 
 func checkUndisputed(ctx context.Context, tx pgx.Tx, orderID int64) error {

@@ -8,31 +8,37 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"shop/internal/orders"
+	"shop/internal/platform/postgres"
 )
 
 // refundScope is what counts when deciding whether an order is fully refunded.
 type refundScope struct {
 	tips    bool // tips must be refunded too
 	pending bool // a pending refund counts like one that has succeeded
+	owed    bool // a Debt counts too
 }
 
 // fullyRefunded returns the SQL condition that refunds and repayments cover each payment of a paid order. orderID is an
 // expression.
 func fullyRefunded(orderID string, scope refundScope) string {
+	owed := "0"
+	if scope.owed {
+		owed = "coalesce((SELECT amount FROM debts WHERE payment_id = p.id), 0)"
+	}
 	return fmt.Sprintf(`NOT EXISTS (
 		SELECT
 		FROM payments p
-		WHERE p.order_id = %s AND (p.purpose <> 'tip' OR %t) AND p.amount - p.repaid > (
+		WHERE p.order_id = %s AND (p.purpose <> 'tip' OR %t) AND p.amount - p.repaid - %s > (
 			SELECT coalesce(sum(r.amount), 0)
 			FROM refunds r
 			WHERE r.order_id = p.order_id AND r.payment_id = p.id
 				AND (r.state = 'succeeded' OR r.state = 'requested' AND %t)
 		)
-	)`, orderID, scope.tips, scope.pending)
+	)`, orderID, scope.tips, owed, scope.pending)
 }
 
-func isFullyRefunded(ctx context.Context, tx pgx.Tx, orderID int64, scope refundScope) (refunded bool, err error) {
-	if err := tx.QueryRow(ctx, `SELECT `+fullyRefunded("$1", scope), orderID).Scan(&refunded); err != nil {
+func isFullyRefunded(ctx context.Context, db postgres.DB, orderID int64, scope refundScope) (refunded bool, err error) {
+	if err := db.QueryRow(ctx, `SELECT `+fullyRefunded("$1", scope), orderID).Scan(&refunded); err != nil {
 		return false, fmt.Errorf("checking the refunds of order %d: %w", orderID, err)
 	}
 	return refunded, nil

@@ -13,7 +13,7 @@ import (
 
 // The actions here request a change to a payment, which a new operation carries out.
 
-// ship leaves stock, refunds and voids to payments.RequestShipment, which checks them under a lock.
+// ship leaves stock and voids to payments.RequestShipment, which checks them under a lock.
 var ship = definition{
 	name:    Ship,
 	applies: func(t target) bool { return t.payment.IsInitial() },
@@ -30,6 +30,8 @@ var ship = definition{
 			return unavailable("%s", t.settling)
 		case t.order.Erased():
 			return unavailable("The customer's name and address were erased.")
+		case t.unshippable != "":
+			return unavailable("%s", t.unshippable)
 		case t.payment.State == payments.PaymentCanceled:
 			return unavailable("The authorization was voided or has expired.")
 		case capturable.Amount > 0:

@@ -33,6 +33,7 @@ type target struct {
 	disputes         payments.Disputes // of order
 	awaitingApproval int64             // requested refunds of payment, in minor units
 	owed             int64             // the payments.Debt of payment, in minor units
+	unshippable      string            // the message of payments.CheckNotRefunded for order, if any
 	settling         string            // the result of pendingSettlement for payment or orphan
 
 	orphan payments.OrphanPayment // the payment that an event is about, if it has no order
@@ -127,6 +128,11 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	}
 	if t.order, err = orders.Get(ctx, db, t.payment.OrderID); err != nil {
 		return err
+	}
+	if t.order.State == orders.Paid {
+		if t.unshippable, err = conflictMessage(payments.CheckNotRefunded(ctx, db, t.order.ID)); err != nil {
+			return err
+		}
 	}
 	disputes, err := payments.DisputesByOrder(ctx, db, t.order.ID)
 	t.disputes = disputes[t.order.ID]
