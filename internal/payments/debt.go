@@ -33,6 +33,10 @@ type Debt struct {
 // Advice tells an operator, in full sentences, how to pay the debt.
 func (d Debt) Advice() string { return refundAdvice(d.FailureCode) }
 
+// isUnpaidRefund is the condition that the refund r was refused or has failed, and was neither canceled nor abandoned.
+const isUnpaidRefund = `r.state = 'failed' AND r.failure_code IS DISTINCT FROM 'canceled'
+	AND (SELECT outcome FROM once_operations WHERE op_key = r.op_key) IS DISTINCT FROM 'canceled'`
+
 // selectDebts starts from debts, whatever the statistics say, because OFFSET 0 keeps each join a lookup.
 //
 // A debt's cause is normally the payment's latest failure. But once a refund has failed, Stripe may refuse further
@@ -53,8 +57,7 @@ const selectDebts = `
 			WHERE order_id = p.order_id
 			OFFSET 0
 		) r
-		WHERE payment_id = p.id AND state = 'failed' AND code <> 'canceled'
-			AND (SELECT outcome FROM once_operations WHERE op_key = r.op_key) IS DISTINCT FROM 'canceled'
+		WHERE payment_id = p.id AND ` + isUnpaidRefund + `
 		ORDER BY provider_ref IS NULL AND (blocked OR r.code IN ('', 'charge_already_refunded')), at DESC
 		LIMIT 1
 	) failure
@@ -69,6 +72,19 @@ func Debts(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Debt, erro
 	return collectRows(ctx, db, "listing owed refunds", pgx.RowToStructByPos[Debt], selectDebts+where+`
 		ORDER BY failure.at DESC, p.provider_ref DESC
 		LIMIT @limit`, f.args())
+}
+
+// Held returns what a payment still holds: its Refundable amount, less what open and lost chargebacks have taken.
+func Held(ctx context.Context, db postgres.DB, p Payment) (money.Money, error) {
+	held := p.Refundable()
+	err := db.QueryRow(ctx, `
+		SELECT greatest(0, $3::bigint - coalesce(sum(taken), 0))
+		FROM chargebacks
+		WHERE order_id = $1 AND payment_id = $2`, p.OrderID, p.ID, held.Amount).Scan(&held.Amount)
+	if err != nil {
+		return held, fmt.Errorf("reading the chargebacks of %s: %w", p.PublicID, err)
+	}
+	return held, nil
 }
 
 // recordRefundTimes stores when Stripe created and failed a payment's refunds. It does so even if none of them

@@ -20,8 +20,10 @@ type Unsettled struct {
 	PaymentIntent string
 	OrderID       int64       // 0 if it has no order
 	Orphan        bool        // it has no payment
-	Owed          money.Money // the most that can have been repaid; zero if a payment has only reviews
-	Amount        money.Money // what is at stake, which is positive and decides who must approve
+	Owed          money.Money // zero if a payment has only reviews
+	Held          money.Money // the most that can be recorded as repaid; zero if Owed is
+	Amount        money.Money // Owed plus the amounts under review, which is positive; see AtStake
+	FailedRefunds []Refund    // if a payment has a debt; oldest first, without the abandoned and canceled ones
 	Reviews       []Review
 	Disputed      bool   // it has an open dispute
 	Version       string // changes with anything that the operator should have seen; see SettleRequest
@@ -29,6 +31,12 @@ type Unsettled struct {
 	paymentID     int64
 	orderPublicID string
 	attempt       int // number of the latest attempt at the payment that an orphan names
+}
+
+// AtStake returns the amount that decides who must approve a settlement with the given repayment, in minor units. A
+// repayment that exceeds the debt counts instead of the debt.
+func (u Unsettled) AtStake(repaid int64) money.Money {
+	return money.Money{Amount: u.Amount.Amount + max(0, repaid-u.Owed.Amount), Currency: u.Amount.Currency}
 }
 
 // SettleRequest is an operator's statement that nothing more is owed on a PaymentIntent.
@@ -73,8 +81,8 @@ func (u Unsettled) Check(r SettleRequest) error {
 	case r.Version != u.Version:
 		return apperr.New(apperr.Conflict,
 			"Payment %s has changed since this form was opened. Review it and try again.", u.PaymentIntent)
-	case r.Repaid < 0 || r.Repaid > u.Owed.Amount:
-		return apperr.InvalidField("amount", "Enter what was repaid, from 0 to the %s that is owed.", u.Owed)
+	case r.Repaid < 0 || r.Repaid > u.Held.Amount:
+		return apperr.InvalidField("amount", "Enter what was repaid, from 0 to the %s that the payment holds.", u.Held)
 	}
 	if err := validateStep(r.Repaid, u.Owed.Currency); err != nil {
 		return err
@@ -138,7 +146,8 @@ func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsett
 	}
 	if u.Amount.Amount == 0 {
 		return u, apperr.New(apperr.Conflict,
-			"Nothing is owed on payment %s. It may have been refunded or settled, or taken by its order.", intent)
+			"Nothing is owed on payment %s. It may have been refunded, charged back or settled, or taken by its order.",
+			intent)
 	}
 
 	// Counting the settlements keeps an old form from being accepted again when the same amount is owed once more.
@@ -174,10 +183,21 @@ func (u *Unsettled) readPayment(ctx context.Context, db postgres.DB, p Payment) 
 	debt, _, err := firstRow(collectRows(ctx, db, "reading the debt of "+p.PublicID, pgx.RowTo[int64],
 		`SELECT amount FROM debts WHERE payment_id = $1`, p.ID))
 	u.Owed = money.Money{Amount: debt, Currency: p.Amount.Currency}
-	u.Amount = u.Owed
+	u.Amount, u.Held = u.Owed, u.Owed
 	for _, r := range u.Reviews {
 		u.Amount.Amount += max(r.Expected.Amount, r.Received.Amount)
 	}
+	if err != nil || debt == 0 {
+		return err
+	}
+
+	// The debt is understated if a separate refund was taken for the reissue of a failed one. Only the operator can
+	// tell, so they see every failure, and may record more than the debt.
+	if u.Held, err = Held(ctx, db, p); err != nil {
+		return err
+	}
+	u.FailedRefunds, err = queryRefunds(ctx, db,
+		`r.order_id = $1 AND r.payment_id = $2 AND `+isUnpaidRefund+` ORDER BY r.id`, p.OrderID, p.ID)
 	return err
 }
 
@@ -221,7 +241,7 @@ func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 		return apperr.New(apperr.Conflict,
 			"Payment %s is only authorized. Return it, or capture it in Stripe first.", u.PaymentIntent)
 	}
-	u.Amount, u.OrderID, u.attempt = u.Owed, latest.OrderID, latest.Attempt
+	u.Amount, u.Held, u.OrderID, u.attempt = u.Owed, u.Owed, latest.OrderID, latest.Attempt
 	return nil
 }
 
@@ -248,8 +268,8 @@ func insertSettlement(ctx context.Context, tx pgx.Tx, u Unsettled, r SettleReque
 			WHERE provider_ref = ANY($10)
 		)
 		SELECT id FROM settlement`,
-		u.PaymentIntent, u.paymentID, u.orderPublicID, u.Amount.Amount, u.Owed.Amount, r.Repaid, u.Owed.Currency,
-		r.Note, r.Actor, u.reviewed()).Scan(&id)
+		u.PaymentIntent, u.paymentID, u.orderPublicID, u.AtStake(r.Repaid).Amount, u.Owed.Amount, r.Repaid,
+		u.Owed.Currency, r.Note, r.Actor, u.reviewed()).Scan(&id)
 	if err != nil {
 		return 0, fmt.Errorf("settling %s: %w", u.PaymentIntent, err)
 	}

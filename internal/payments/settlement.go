@@ -26,7 +26,8 @@ type Settlement struct {
 	OrderID       int64  // 0 if it has no order
 	OrderPublicID string // for an orphan, from its metadata
 	Orphan        bool
-	Amount, Owed  money.Money // as in Unsettled
+	Amount        money.Money // see Unsettled.AtStake
+	Owed          money.Money // as in Unsettled
 	Repaid        money.Money // outside Stripe
 	Note          string
 	SettledBy     string

@@ -102,6 +102,16 @@ type ActionForm struct {
 	NeedsConsent      bool
 	RequiresApproval  bool        // at MaxAmount
 	ApprovalThreshold money.Money // amounts up to this need no approval
+
+	FailedRefunds []FailedRefund // of the payment that the action settles
+}
+
+// FailedRefund is a refund that did not reach the customer.
+type FailedRefund struct {
+	Amount    money.Money
+	CreatedAt time.Time
+	Reason    string // why it was requested
+	Cause     string // why it failed
 }
 
 // HasAmount reports whether the form asks for an amount. What was repaid has no default: only the operator knows it.

@@ -36,7 +36,12 @@ func (s *Service) DescribeSettle(
 		a, err = settleAction(ctx, s.config.Pool, u)
 	}
 	a.Unavailable, err = conflictMessage(err)
-	return s.restrict(a, by), u, err
+	if a = s.restrict(a, by); !a.RequiresApproval && s.exceedsLimit(a.counted(u.AtStake(u.Held.Amount))) {
+		// The debt needs no approval, but a repayment that also uses up the rest of the limit does.
+		a.ApprovalThreshold = u.Owed
+		a.ApprovalThreshold.Amount += s.config.DualApprovalAbove[u.Owed.Currency] - a.counted(a.Amount).Amount
+	}
+	return a, u, err
 }
 
 // Settle marks a PaymentIntent as settled, or submits that for dual approval. It uses r's ID, Actor and Settlement, and
@@ -65,6 +70,7 @@ func (s *Service) Settle(ctx context.Context, tx pgx.Tx, r Request) (Result, err
 	if err := u.Check(request); err != nil {
 		return Result{}, err
 	}
+	a.Amount = u.AtStake(request.Repaid)
 	return s.changeSettlement(ctx, tx, r, a, u.OrderID, func() (payments.Settlement, error) {
 		return payments.Settle(ctx, tx, request)
 	})
@@ -137,7 +143,8 @@ func (s *Service) changeSettlement(
 func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Action, error) {
 	a := Action{
 		Name: MarkSettled, Amount: u.Amount, Version: u.Version,
-		Description: "Records that nothing more is owed on payment " + u.PaymentIntent + ". Nothing is sent to Stripe.",
+		Description: "Records that nothing more is owed on payment " + u.PaymentIntent + ". " +
+			"Nothing is sent to Stripe, and no email is sent to the customer.",
 	}
 	switch {
 	case u.Orphan:
