@@ -3,6 +3,7 @@ package actions
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"once"
 	"shop/internal/orders"
@@ -40,9 +41,9 @@ var ship = definition{
 			description += " If the payment is in doubt, this accepts the reasons that the shipment shows."
 		}
 		a := Action{Description: description, Amount: capturable, Irreversible: capturable.Amount > 0}
-		if t.owed > 0 {
+		if t.debt.Amount.Amount > 0 {
 			a.Warning = fmt.Sprintf("The customer is owed %s from a refund that failed. Shipping does not change that.",
-				money.Money{Amount: t.owed, Currency: t.payment.Amount.Currency})
+				t.debt.Amount)
 		}
 		return a
 	},
@@ -97,12 +98,15 @@ var refund = definition{
 	name:    Refund,
 	applies: func(t target) bool { return t.Kind == payments.ChargeKind },
 	describe: func(t target) Action {
-		available := t.payment.Refundable()
+		available := t.held
 		switch {
 		case t.payment.Amount.Amount == 0:
 			return unavailable("Nothing has been captured.")
+		case t.payment.Refundable().Amount == 0:
+			return unavailable("The payment is fully refunded, including pending refunds and repayments.")
 		case available.Amount == 0:
-			return unavailable("The payment is fully refunded, including pending refunds.")
+			return unavailable("A chargeback has taken the money, so nothing is left to refund unless you win the " +
+				"dispute. Do not repay the customer another way.")
 		case t.settling != "":
 			return unavailable("%s", t.settling)
 		case available.Amount <= t.awaitingApproval:
@@ -111,6 +115,9 @@ var refund = definition{
 
 		available.Amount -= t.awaitingApproval
 		description := fmt.Sprintf("Refunds up to %s of the %s captured.", available, t.payment.Amount)
+		if t.held != t.payment.Refundable() {
+			description += " A chargeback has taken part of the payment, and Stripe refuses refunds while it is open."
+		}
 		if t.awaitingApproval > 0 {
 			pending := money.Money{Amount: t.awaitingApproval, Currency: available.Currency}
 			description += fmt.Sprintf(" Another %s is awaiting approval.", pending)
@@ -119,10 +126,17 @@ var refund = definition{
 			Description: description, Amount: available, Partial: true, Irreversible: true,
 			used: t.refunded(), // splitting a refund must not avoid approval
 		}
-		if t.owed > t.awaitingApproval {
-			a.Suggested = money.Money{Amount: t.owed - t.awaitingApproval, Currency: available.Currency}
-			a.Description += fmt.Sprintf(" The customer is owed %s from a refund that failed.", a.Suggested)
+		if owed := t.debt.Amount.Amount; owed > t.awaitingApproval {
+			a.Suggested = money.Money{Amount: owed - t.awaitingApproval, Currency: available.Currency}
+			a.Description += fmt.Sprintf(" The customer is owed %s from a refund that failed: %s. "+
+				"A refund first pays what is owed, so add that to the amount of any other refund.",
+				a.Suggested, t.debt.Cause)
+			a.Warning = t.debt.Advice()
 			a.Version = fmt.Sprint(a.Suggested.Amount) // another operator may pay the debt while this form is open
+		}
+		if t.payment.Repaid.Amount > 0 {
+			a.Warning = strings.TrimSpace(fmt.Sprintf("The customer has already been repaid %s outside Stripe. "+
+				"This refund would be in addition. %s", t.payment.Repaid, a.Warning))
 		}
 		return a
 	},

@@ -32,7 +32,8 @@ type target struct {
 	order            orders.Order      // of the payment
 	disputes         payments.Disputes // of order
 	awaitingApproval int64             // requested refunds of payment, in minor units
-	owed             int64             // the payments.Debt of payment, in minor units
+	debt             payments.Debt     // of payment, if any
+	held             money.Money       // by payment; see payments.Held
 	unshippable      string            // the message of payments.CheckNotRefunded for order, if any
 	settling         string            // the result of pendingSettlement for payment or orphan
 
@@ -114,13 +115,16 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	if t.settling, err = pendingSettlement(ctx, db, t.payment.ProviderRef); err != nil {
 		return err
 	}
+	if t.held, err = payments.Held(ctx, db, t.payment); err != nil {
+		return err
+	}
 	debts, err := payments.Debts(ctx, db, payments.ExceptionFilter{OrderID: t.payment.OrderID, Limit: maxPerOrder})
 	if err != nil {
 		return err
 	}
 	for _, d := range debts {
 		if d.PaymentIntent == t.payment.ProviderRef {
-			t.owed = d.Amount.Amount
+			t.debt = d
 		}
 	}
 	if !t.payment.IsInitial() {

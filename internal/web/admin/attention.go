@@ -79,7 +79,7 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
 		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
 	add(e.OwedRefunds, "refund is", "refunds are", "owed",
-		"Refund again, or repay the customer another way and mark the payment as settled.", "/admin/payments/owed")
+		"See why each refund failed, and follow its advice to pay the customer.", "/admin/payments/owed")
 	add(int64(o.approvals), "request needs", "requests need", "approval",
 		"Approve or reject it before it expires.", "/admin/approvals")
 

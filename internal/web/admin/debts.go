@@ -13,8 +13,7 @@ import (
 func (a *Admin) owedList() listing {
 	return listing{
 		path: "payments/owed", title: "Owed refunds", read: a.readOwed,
-		lead: "Refunds that did not reach the customer. Refund again, or repay them another way and mark the payment " +
-			"as settled.",
+		lead: "Refunds that did not reach the customer. How to pay each one depends on why it failed.",
 	}
 }
 
@@ -45,12 +44,13 @@ func (a *Admin) readOwed(ctx context.Context, q query) (listResult, error) {
 			data("email", o.Email),
 			num("amount", "Owed", moneyCell(d.Amount)),
 			data("currency", d.Amount.Currency),
-			col("cause", "Cause", textCell(d.Cause)),
+			col("cause", "Cause", withNote(textCell(d.Cause), d.Advice())),
 			data("payment", d.Payment),
 			data("provider_ref", d.PaymentIntent),
 			num("since", "Age", ageCell(d.Since)),
 			col("refund_url", "In Stripe", actionCell(operationURL(d.OpKey), actions.Refund)),
 			col("settle_url", "Outside Stripe", actionCell(intentURL(d.PaymentIntent), actions.MarkSettled)),
+			data("advice", d.Advice()),
 		}
 	})
 	return listResult{fields: fields, next: next, sections: oneSection("owed", table, "No refunds are owed.")}, err

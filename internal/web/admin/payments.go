@@ -83,6 +83,9 @@ func (a *Admin) readRefunds(ctx context.Context, q query) (listResult, error) {
 		if r.Overdue {
 			state.Note = "pending in Stripe for over a week"
 		}
+		if r.Canceled() {
+			state.Text, state.Tone = "canceled", stateTone("canceled") // exports and the filter use the stored state
+		}
 		return []field{
 			col("id", "Refund", shortIDCell(r.PublicID, operationURL(r.OpKey))),
 			col("order", "Order", orderCell(r.OrderID)),
