@@ -203,8 +203,7 @@ func (s *Service) template(p params, o orders.Order, zone *time.Location) views.
 		}
 		return views.Refund(v)
 	case typeRefundFailed:
-		v := views.RefundFailedView{Order: base, FailedAt: p.At, Amount: amount(p.Amount)}
-		return views.RefundFailed(v)
+		return views.RefundFailed(views.RefundFailedView{Order: base, Amount: amount(p.Amount)})
 	case typeShipped:
 		v := views.ShipmentView{Order: base, Lines: lines, Total: o.Total, Tracking: o.Shipment.Tracking.String()}
 		return views.Shipment(v)

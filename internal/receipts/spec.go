@@ -28,7 +28,7 @@ const (
 	typeCanceled     = "canceled"      // notice that an order's authorization was voided or expired
 	typeCharge       = "charge"        // receipt for an additional charge
 	typeRefund       = "refund"        // receipt for a refund
-	typeRefundFailed = "refund_failed" // notice that a refund failed after it had succeeded
+	typeRefundFailed = "refund_failed" // notice that a refund failed or was canceled after it had succeeded
 	typeReminder     = "reminder"      // daily reminder about an unpaid order
 	typeShipped      = "shipped"       // notice that an order has shipped
 	typeResend       = "resend"        // copy of a receipt, requested by an operator

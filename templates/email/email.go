@@ -150,19 +150,19 @@ func Refund(v RefundView) Message {
 // RefundFailedView is the data of RefundFailed.
 type RefundFailedView struct {
 	Order
-	FailedAt time.Time // when the failure was recorded
-	Amount   money.Money
+	Amount money.Money
 }
 
-// RefundFailed returns the notice that the customer's bank rejected a refund.
+// RefundFailed returns the correction of a refund's receipt, for a refund that has failed or was canceled. The email
+// names no cause and promises no money: what is owed can change before the email is read, so the order page shows it.
 func RefundFailed(v RefundFailedView) Message {
 	return Message{
-		Subject: v.subject("refund failed", v.Amount),
+		Subject: v.subject("refund not completed", v.Amount),
 		order:   v.Order,
-		heading: "Refund failed",
-		body: fmt.Sprintf("We were notified on %s that your bank could not process the refund for order %s. "+
-			"We will contact you to arrange another refund method.", v.date(v.FailedAt), v.Number),
-		total: row{"Refund due", v.Amount.Format()},
+		heading: "Refund not completed",
+		body: fmt.Sprintf("A refund for order %s was not completed. Please disregard the receipt for that refund. "+
+			"Your order page shows what has been refunded and any amount that we owe you.", v.Number),
+		total: row{"Not refunded", v.Amount.Format()},
 	}
 }
 

@@ -71,9 +71,9 @@ func TestMessage_TextAndHTMLAgree(t *testing.T) {
 			Refund(RefundView{Order: order, Amount: usd(1000), Paid: total, Net: usd(1800)}),
 			[]string{"Amount paid $48.00 This refund -$10.00 Previous refunds -$20.00", "Adjusted total $18.00"},
 		},
-		"refund failed for order 1042, $48.00": {
+		"refund not completed for order 1042, $48.00": {
 			RefundFailed(RefundFailedView{Order: order, Amount: total}),
-			[]string{"another refund method", "Refund due $48.00"},
+			[]string{"disregard the receipt", "Not refunded $48.00"},
 		},
 		"reminder for order 1042, $48.00 due": {
 			Reminder(ReminderView{Order: order, Total: total, Until: expiry}),

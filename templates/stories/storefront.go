@@ -167,7 +167,7 @@ func emailStories() []Story {
 	refund := email.RefundView{
 		Order: emailOrder, RefundedAt: storyNow, Amount: usd(4800), Paid: sampleTotal, Net: usd(16900),
 	}
-	failed := email.RefundFailedView{Order: emailOrder, FailedAt: storyNow, Amount: usd(4800)}
+	failed := email.RefundFailedView{Order: emailOrder, Amount: usd(4800)}
 	held := email.AuthorizationView{Order: emailOrder, Lines: sampleLines, Total: sampleTotal}
 	reminder := email.ReminderView{Order: emailOrder, Lines: sampleLines, Total: sampleTotal, Until: storyNow}
 
