@@ -53,6 +53,9 @@ type OrderView struct {
 	Repaid            money.Money // outside Stripe
 	RefundPending     money.Money
 	FullyRefunded     bool
+	FailedRefunds     []FailedRefund
+	Owed              money.Money // to the customer, because a refund was refused or has failed
+	ChargedBack       bool        // a payment with a failed refund has an open or lost chargeback
 
 	Step          OrderStep
 	Message       string // overrides the step's default text
@@ -79,6 +82,13 @@ type AdditionalCharge struct {
 	State     string // empty if it succeeded
 	Failed    bool
 	ActionURL string // set if 3D Secure authentication is required
+}
+
+// FailedRefund is a refund that did not reach the customer. Its cause is not shown: anyone with the order's URL could
+// learn that the card was stolen, or that the shop's balance is low.
+type FailedRefund struct {
+	Amount   money.Money
+	Canceled bool
 }
 
 // needsInput reports whether the page is waiting for the customer, in which case it must not reload.
@@ -167,6 +177,9 @@ func (v OrderView) heading() string {
 	if v.FullyRefunded {
 		return "Order refunded"
 	}
+	if v.Owed.Amount > 0 {
+		return "Refund failed"
+	}
 	if v.ShippedAt != nil {
 		return "Order shipped"
 	}
@@ -181,6 +194,9 @@ func (v OrderView) text() string {
 	if v.FullyRefunded {
 		return "Your payment was refunded in full. It may take 5-10 business days to appear on your statement."
 	}
+	if text := v.failedRefundText(); text != "" {
+		return text
+	}
 	if v.Message != "" {
 		return v.Message
 	}
@@ -194,7 +210,28 @@ func (v OrderView) text() string {
 	return stepTexts[v.Step].text
 }
 
-func (v OrderView) tone() ui.NoticeKind { return stepTexts[v.Step].tone }
+// failedRefundText returns "" unless a refund has failed. It never says that nothing is owed, because Owed can be
+// understated.
+func (v OrderView) failedRefundText() string {
+	switch {
+	case v.Owed.Amount > 0:
+		return "A refund was not completed, and we owe you " + v.Owed.Format() + ". We will contact you about it."
+	case len(v.FailedRefunds) == 0:
+		return ""
+	case v.ChargedBack:
+		return "A refund was not completed. The payment was disputed with your bank, which can tell you its status."
+	case v.Refunded.Amount+v.Repaid.Amount+v.RefundPending.Amount > 0:
+		return "A refund was not completed. The order summary shows your other refunds. If you expect more, contact us."
+	}
+	return "A refund was not completed. If you still expect a refund, contact us."
+}
+
+func (v OrderView) tone() ui.NoticeKind {
+	if v.Owed.Amount > 0 {
+		return ui.NoticeWarn
+	}
+	return stepTexts[v.Step].tone
+}
 
 // milestone is a point on the progress indicator.
 type milestone struct {

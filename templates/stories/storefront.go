@@ -140,6 +140,9 @@ func orderStories(card storefront.CardView) (stories []Story) {
 	refunded.Refunded, refunded.FullyRefunded = sampleTotal, true
 	repaid := refunded
 	repaid.Refunded, repaid.Repaid = usd(sampleTotal.Amount-2000), usd(2000)
+	owed, canceled := sampleOrder(storefront.StepReceiptSent, card), sampleOrder(storefront.StepReceiptSent, card)
+	owed.FailedRefunds, owed.Refunded, owed.Owed = []storefront.FailedRefund{{Amount: usd(4800)}}, usd(800), usd(4000)
+	canceled.FailedRefunds = []storefront.FailedRefund{{Amount: sampleTotal, Canceled: true}}
 	closed := sampleOrder(storefront.StepDeclined, card)
 	closed.Name, closed.Email, closed.FailureReason, closed.RetryURL = hostileText, hostileText, hostileText, ""
 	lost := storefront.LostOrderView{PublicID: "ord_k5xw2mzq7hbd4tnc6ryj3fvpla", Amount: sampleTotal}
@@ -153,6 +156,8 @@ func orderStories(card storefront.CardView) (stories []Story) {
 		Story{"adjusted", "Order", storefront.OrderPage(adjusted)},
 		Story{"refunded", "Order", storefront.OrderPage(refunded)},
 		Story{"repaid", "Order", storefront.OrderPage(repaid)},
+		Story{"refund owed", "Order", storefront.OrderPage(owed)},
+		Story{"refund canceled", "Order", storefront.OrderPage(canceled)},
 		Story{"no retry", "Order", storefront.OrderPage(closed)},
 	)
 }

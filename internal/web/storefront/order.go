@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -314,10 +315,45 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 		}
 		v.AdditionalCharges = append(v.AdditionalCharges, row)
 	}
+	if err := s.addFailedRefunds(ctx, v, order, charges); err != nil {
+		return err
+	}
 	if v.Refunded.Amount+v.Repaid.Amount == 0 {
 		return nil
 	}
 	fully, err := payments.RefundedOrders(ctx, s.Pool, []int64{order.ID})
 	v.FullyRefunded = fully[order.ID]
+	return err
+}
+
+const maxFailedRefunds = 20 // on an order's page
+
+// addFailedRefunds adds a paid order's failed refunds and its debt to v. It runs no query if no refund has failed.
+func (s *storefront) addFailedRefunds(
+	ctx context.Context, v *views.OrderView, order orders.Order, charges []payments.Charge,
+) error {
+	if !slices.ContainsFunc(charges, func(c payments.Charge) bool { return c.RefundFailed }) {
+		return nil
+	}
+	failed, err := payments.ListRefunds(ctx, s.Pool,
+		payments.ListFilter{OrderID: order.ID, State: payments.StateFailed, Limit: maxFailedRefunds})
+	if err != nil {
+		return err
+	}
+	for _, refund := range slices.Backward(failed) {
+		if refund.ProviderRef != "" { // a refused or abandoned request never became a refund in Stripe
+			row := views.FailedRefund{Amount: refund.Amount, Canceled: refund.Canceled()}
+			v.FailedRefunds = append(v.FailedRefunds, row)
+		}
+	}
+	v.ChargedBack = slices.ContainsFunc(charges, func(c payments.Charge) bool {
+		return c.RefundFailed && slices.ContainsFunc(c.Disputes, payments.Dispute.HasTakenFunds)
+	})
+
+	debts, err := payments.Debts(ctx, s.Pool, payments.ExceptionFilter{OrderID: order.ID, Limit: len(charges)})
+	v.Owed.Currency = order.Total.Currency
+	for _, debt := range debts {
+		v.Owed.Amount += debt.Amount.Amount
+	}
 	return err
 }
