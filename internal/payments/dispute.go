@@ -146,7 +146,8 @@ func (s *Service) recordDispute(
 		return nil
 	}
 
-	if previous == "" || d.Status == sdk.DisputeStatusLost {
+	escalated := Dispute{State: previous}.IsInquiry() && Dispute{State: string(d.Status)}.HasTakenFunds()
+	if previous == "" || escalated || d.Status == sdk.DisputeStatusLost {
 		if err := warnIfSettled(ctx, tx, payment.ProviderRef); err != nil {
 			return err
 		}

@@ -25,8 +25,8 @@ type Unsettled struct {
 	Amount        money.Money // Owed plus the amounts under review, which is positive; see AtStake
 	FailedRefunds []Refund    // if a payment has a debt; oldest first, without the abandoned and canceled ones
 	Reviews       []Review
-	Disputed      bool   // it has an open dispute
-	Version       string // changes with anything that the operator should have seen; see SettleRequest
+	Dispute       Dispute // only the State of its open dispute, if any; a chargeback comes before an inquiry
+	Version       string  // changes with anything that the operator should have seen; see SettleRequest
 
 	paymentID     int64
 	orderPublicID string
@@ -153,13 +153,14 @@ func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsett
 	// Counting the settlements keeps an old form from being accepted again when the same amount is owed once more.
 	var settlements, disputes int
 	err = db.QueryRow(ctx, `
-		SELECT (SELECT count(*) FROM settlements WHERE provider_ref = $1), count(*), count(*) > count(closed_at)
+		SELECT (SELECT count(*) FROM settlements WHERE provider_ref = $1), count(*),
+			coalesce(min(state) FILTER (WHERE closed_at IS NULL), '')
 		FROM (
-			SELECT closed_at FROM orphan_disputes WHERE payment_intent = $1 AND $3::bigint = 0
+			SELECT state, closed_at FROM orphan_disputes WHERE payment_intent = $1 AND $3::bigint = 0
 			UNION ALL
-			SELECT closed_at FROM disputes WHERE order_id = $2 AND payment_id = $3
+			SELECT state, closed_at FROM disputes WHERE order_id = $2 AND payment_id = $3
 		) d`,
-		intent, u.OrderID, u.paymentID).Scan(&settlements, &disputes, &u.Disputed)
+		intent, u.OrderID, u.paymentID).Scan(&settlements, &disputes, &u.Dispute.State)
 	if err != nil {
 		return u, fmt.Errorf("reading the history of %s: %w", intent, err)
 	}
@@ -241,7 +242,8 @@ func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 		return apperr.New(apperr.Conflict,
 			"Payment %s is only authorized. Return it, or capture it in Stripe first.", u.PaymentIntent)
 	}
-	u.Amount, u.Held, u.OrderID, u.attempt = u.Owed, u.Owed, latest.OrderID, latest.Attempt
+	u.Held = money.Money{Amount: orphan.Available().Amount, Currency: u.Owed.Currency}
+	u.Amount, u.OrderID, u.attempt = u.Owed, latest.OrderID, latest.Attempt
 	return nil
 }
 

@@ -148,16 +148,20 @@ func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Ac
 	}
 	switch {
 	case u.Orphan:
-		a.Description += fmt.Sprintf(" The %s stays in your Stripe balance, and can no longer be returned from here "+
-			"or pay for an order.", u.Amount)
+		a.Description += fmt.Sprintf(" What the payment holds, now %s, stays in your Stripe balance, and can no "+
+			"longer be returned from here or pay for an order.", u.Held)
 		a.Warning = "If this payment's order is unpaid, or was lost and is sent again, it takes no other card. " +
 			"Once the order's charge has found the settlement, that cannot be undone."
 	case u.Owed.Amount > 0:
 		a.Description += fmt.Sprintf(" The customer is owed %s. What you have repaid counts as refunded.", u.Owed)
 	}
-	if u.Disputed {
-		a.Warning = strings.TrimSpace("This payment has an open dispute. If you repay the customer and then lose it, " +
-			"they are paid twice. " + a.Warning)
+	switch {
+	case u.Dispute.IsInquiry():
+		a.Warning = strings.TrimSpace("This payment has an open inquiry. If you repay the customer and the inquiry " +
+			"becomes a chargeback, they are paid twice. " + a.Warning)
+	case u.Dispute.State != "":
+		a.Warning = strings.TrimSpace("This payment has an open dispute. Stripe has taken the disputed amount, so " +
+			"do not repay it. It comes back only if you win. " + a.Warning)
 	}
 	for _, r := range u.Reviews {
 		a.Description += fmt.Sprintf(" Accepts that Stripe shows %s for %s, where %s was expected.",
