@@ -57,6 +57,7 @@ type OrphanPayment struct {
 	Note          string    // why it is an orphan
 	CreatedAt     time.Time // at Stripe
 	SeenAt        time.Time
+	FailureCode   string // of its latest refund, if that has failed; see Refund.FailureCode
 }
 
 // Available returns the part of Held that no open chargeback has taken.
@@ -75,7 +76,7 @@ const selectOrphans = `
 		), coalesce(currency, '')),
 		coalesce(uncaptured, note LIKE '%(uncaptured)', false),
 		EXISTS (SELECT FROM orphan_disputes WHERE payment_intent = u.provider_ref AND closed_at IS NULL OFFSET 0),
-		coalesce(note, ''), coalesce(created_at, seen_at), seen_at
+		coalesce(note, ''), coalesce(created_at, seen_at), seen_at, coalesce(refund_failure_code, '')
 	FROM unclaimed_intents u
 	WHERE `
 

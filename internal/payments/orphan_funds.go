@@ -18,7 +18,8 @@ type funds struct {
 	intent   *sdk.PaymentIntent
 	held     int64 // authorized, or captured and neither refunded nor charged back; in minor units
 	disputes []*sdk.Dispute
-	readAt   time.Time // the database's clock before the first request
+	failure  refundFailure // of the latest refund
+	readAt   time.Time     // the database's clock before the first request
 }
 
 // readFunds reads a PaymentIntent's funds from Stripe. pi may be an outdated copy.
@@ -40,6 +41,9 @@ func (c *Comparer) readFunds(ctx context.Context, pi *sdk.PaymentIntent) (f fund
 	refunds, _, err := c.gateway.RefundsOf(ctx, pi.ID) // the charge's total would include authorization reversals
 	if err != nil {
 		return f, err
+	}
+	if len(refunds) > 0 {
+		f.failure = failureOfRefund(refunds[0])
 	}
 	returned := stripe.TotalRefunded(refunds)
 	err = c.gateway.DisputesOf(ctx, pi.ID, func(d *sdk.Dispute) error {
@@ -68,9 +72,9 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, orphanNote string) (Or
 	// When 0.5.0 resolves an orphan, finalized_at is the only record of its read.
 	tag, err := tx.Exec(ctx, `
 		UPDATE unclaimed_intents
-		SET read_at = $2, held = $3, uncaptured = $4
+		SET read_at = $2, held = $3, uncaptured = $4, refund_failure_code = $6
 		WHERE provider_ref = $1 AND greatest('-infinity', read_at, CASE WHEN $5 THEN finalized_at END) < $2`,
-		pi.ID, f.readAt, f.held, uncaptured, before.State == OrphanReturned)
+		pi.ID, f.readAt, f.held, uncaptured, before.State == OrphanReturned, f.failure.code)
 	if err != nil {
 		return "", fmt.Errorf("recording the funds of %s: %w", pi.ID, err)
 	}

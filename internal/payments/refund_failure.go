@@ -66,9 +66,19 @@ func backfillFailure(ctx context.Context, tx pgx.Tx, remote *sdk.Refund) error {
 	return nil
 }
 
+// Advice tells an operator why an orphan's latest refund has failed, and what to do. It is empty if none has failed,
+// and during a chargeback, when nothing should be repaid.
+func (o OrphanPayment) Advice() string {
+	if o.FailureCode == "" || o.FailureCode == failureCanceled || o.Contested.Amount > 0 {
+		return ""
+	}
+	cause := oncestripe.DescribeRefundFailure(string(sdk.RefundStatusFailed), o.FailureCode)
+	return "The last refund did not arrive: " + cause + ". " + refundAdvice(o.FailureCode)
+}
+
 // refundAdvice tells an operator, in full sentences, how to pay a customer whose refund has the given FailureCode.
 func refundAdvice(code string) string {
-	const repay = "Repay the customer another way, and mark the payment as settled."
+	const repay = "Use Mark as settled, and repay the customer another way."
 	switch code {
 	case "expired_or_canceled_card", "lost_or_stolen_card", "declined":
 		return repay + " Another refund to this card is unlikely to succeed."

@@ -161,7 +161,7 @@ var returnPayment = definition{
 				"Do not repay the customer. If you win the dispute, you can return the payment.", t.orphan.Contested)
 		}
 		return Action{
-			Amount: t.orphan.Held, Irreversible: true,
+			Amount: t.orphan.Held, Irreversible: true, Warning: t.orphan.Advice(),
 			Description: fmt.Sprintf("Refunds or voids %s (%s), which has no order.", t.SubjectID, t.orphan.Held),
 			used:        t.orphan.Amount.Amount - t.orphan.Held.Amount, // as for a refund
 		}

@@ -308,7 +308,7 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 			data("held", o.Held.Amount),
 			data("currency", o.Amount.Currency),
 			col("order_id", "Order ID", shortIDCell(o.OrderPublicID, "")),
-			col("note", "Details", textCell(o.Note)),
+			col("note", "Details", withNote(textCell(o.Note), o.Advice())),
 			num("created_at", "Created", ageCell(o.CreatedAt)),
 			data("seen_at", o.SeenAt),
 			col("return_url", "In Stripe", giveBack),
