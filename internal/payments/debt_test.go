@@ -16,7 +16,7 @@ import (
 	pt "shop/internal/payments/paymentstest"
 )
 
-const closedCard = "pm_card_refundFail" // its refunds succeed, and fail 30 seconds later
+const closedCard = "pm_card_refundFailRepeatedly" // its refunds succeed, and fail 30 seconds later
 
 // owe returns an order of $36.00 whose refund of the given amount has failed.
 func owe(f *pt.Fixture, amount int64) (order orders.Order, intent string) {
@@ -117,20 +117,6 @@ func TestDebt_CountsAReissueOnceIfANewRefundPrecedesItsImport(t *testing.T) {
 	require.EqualValues(t, 1000, owedOn(f, intent))
 }
 
-func TestDebt_EndsWithAChargeback(t *testing.T) {
-	t.Parallel()
-	f := pt.New(t)
-	order, charge := f.Place(disputedCard)
-	intent := f.Succeed(charge).ProviderRef
-	require.Equal(t, once.Failed, f.Run(f.RequestRefund(order, "rfd_1", 1000)).Outcome)
-	require.Contains(t, f.Debts()[0].Cause, "disputed")
-
-	syncDisputeAs(f, intent, "lost")
-	require.Empty(t, f.Debts())
-	syncDisputeAs(f, intent, "won")
-	require.EqualValues(t, 1000, owedOn(f, intent))
-}
-
 func TestDebt_AfterAChargebackOfNearlyEverything(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
@@ -139,7 +125,7 @@ func TestDebt_AfterAChargebackOfNearlyEverything(t *testing.T) {
 		3600: 0,   // an exchange rate has made a full chargeback smaller
 		100:  100, // the customer has disputed only what was not refunded
 	} {
-		order, charge := f.Place(closedCard)
+		_, charge := f.Place(closedCard)
 		intent := f.Succeed(charge).ProviderRef
 		f.RefundInStripe(intent, refund)
 		f.Notify("refund.created", intent)
@@ -147,13 +133,8 @@ func TestDebt_AfterAChargebackOfNearlyEverything(t *testing.T) {
 			f.Advance(time.Hour)
 			f.Notify("refund.updated", intent)
 		}
-		// The simulator disputes only whole payments.
-		f.Exec(`
-			INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, opened_at,
-				closed_at)
-			SELECT 'dp_' || id, order_id, id, 3500, currency, 'general', 'lost', now(), clock_timestamp()
-			FROM payments
-			WHERE order_id = $1`, order.ID)
+		f.SetDispute(intent, "lost", 3500)
+		f.Notify("charge.dispute.closed", intent)
 
 		f.Advance(time.Hour)
 		f.Notify("refund.updated", intent)

@@ -113,6 +113,7 @@ func TestStock_IsTakenAgainIfTheRefundFails(t *testing.T) {
 			requireMugs(f, 0)
 			f.RequireInvariants()
 			require.Equal(t, resold, f.Count(`SELECT count(*) FROM alerts WHERE code = 'paid_without_stock'`) == 1)
+			settle(f, intent, 0) // the customer takes the goods instead
 			require.Equal(t, resold, f.Run(shipment).Reason == payments.ReasonOutOfStock)
 			require.Equal(t, resold, f.Order(order).Shipment.ShippedAt == nil)
 		})

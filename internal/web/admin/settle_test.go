@@ -57,13 +57,13 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	f := newFixture(t)
 	bob, page := f.newUser("bob", auth.Operator), "/admin/orders/"+f.owed(900).SubjectID()
 	list := bob.get("/admin").href(`#tasks li:contains("1 refund is owed") a`)
-	refund := bob.get(list).want(200, "ada@example.com", "$9.00", f.Debts()[0].Cause).href("a[href$='/refund']")
-	require.Equal(t, "9.00", bob.get(refund).value("#amount"))
+	refund := bob.get(list).want(200, "ada@example.com", "$9.00", "was closed", "another way").href("a[href$='/refund']")
+	require.Equal(t, "9.00", bob.get(refund).want(200, "first pays what is owed", "another way").value("#amount"))
 	bob.get(page).want(200, "Still owed", "Owed refunds", "Refund owed")
 
 	path, form := bob.openForm(list, settleLink, "amount", "8.00")
 	f.newUser("vic", auth.Viewer).get(path).want(200, "operator role")
-	for _, amount := range []string{"", "-1", "nine", "9.01"} {
+	for _, amount := range []string{"", "-1", "nine", "36.01"} {
 		bob.post(path, with(form, "amount", amount)).wantInvalid("amount")
 	}
 	require.Equal(t, "8.00", bob.post(path, with(form, "reason", " ")).wantInvalid("reason").value("#amount"))
@@ -74,7 +74,7 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	bob.post(path, with(form, "action_id", actions.NewID())).want(409, "settle")
 	require.Empty(t, f.Debts())
 	bob.get(page).want(200, "wired to Ada", "by bob, $8.00 of $9.00 repaid")
-	bob.get(refund).want(200, "up to $28.00")
+	bob.get(refund).want(200, "up to $28.00", "already been repaid $8.00")
 
 	path, form = bob.openForm(page, undoLink)
 	bob.post(path, with(form, "reason", "")).wantInvalid("reason")
@@ -231,10 +231,10 @@ func TestRefundForm_RefusesADebtThatIsPaidWhileItWaitsForThePayment(t *testing.T
 func TestSettleRequest_HoldsOffShipAndRefundUntilItIsDecided(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	order := f.owed(3600)
+	order := f.owed(3500)
 	ada, page := f.newUser("ada", auth.Operator), "/admin/orders/"+order.SubjectID()
 	path, form := ada.openForm(page, "a[href$='/ship']")
-	ada.get(path).want(200, "is owed $36.00")
+	ada.get(path).want(200, "is owed $35.00")
 
 	request := ada.post(ada.openForm(page, settleLink, "amount", "36.00")).redirect()
 	ada.post(path, form).want(409, "ada has requested “Mark as settled”")
@@ -264,19 +264,66 @@ func TestUndoForm_WarnsOfALaterRefund(t *testing.T) {
 	ada.get(undo).want(200, warning)
 }
 
-func TestSettleForm_WarnsOfAnOpenDispute(t *testing.T) {
+func TestSettleForm_ListsFailedRefundsAndNeedsApprovalForALargerRepayment(t *testing.T) {
 	t.Parallel()
-	const warning = "has an open dispute"
 	f := newFixture(t)
-	ada := f.newUser("ada", auth.Operator)
-	form := func(list string) response { return ada.get(ada.get("/admin/payments/" + list).href(settleLink)) }
-	order, charge := f.Place("pm_card_createDispute")
-	intent := f.Succeed(charge).ProviderRef
-	f.Run(f.RequestRefund(order, "rfd_1", 900))
-	require.NotContains(t, form("owed").raw, warning)
+	ada, bob, order := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), f.owed(600)
+	f.loseRefund(order, 600)
+	f.Abandon(f.RequestRefund(order, "rfd_1", 100))
+	page := "/admin/orders/" + order.SubjectID()
+	path, form := ada.openForm(page, settleLink, "amount", "12.00")
+	shown := ada.get(path).want(200, "is owed $6.00", "Maximum $36.00", "over $10.00", "account numbers", "no email")
+	require.Equal(t, 2, shown.count("#failed-refunds dt"))
 
-	f.Notify("charge.dispute.created", intent)
-	form("owed").want(200, warning)
-	require.NoError(t, f.Service.SyncIntent(t.Context(), f.PayInStripe("payment_method=pm_card_createDispute")))
-	form("orphans").want(200, warning)
+	request := ada.post(path, form).redirect()
+	require.Len(t, f.Debts(), 1)
+	bob.get(request).want(200, "Mark as settled $12.00")
+	bob.post(request, approve).want(303)
+	ada.post(ada.openForm(page, undoLink)).want(303)
+	require.Empty(t, f.Debts(), "the undo needs approval too")
+}
+
+func TestOwedOrder_OffersOnlyWhatIsSafe(t *testing.T) {
+	t.Parallel()
+	const shipLink = "a[href$='/ship']"
+	f := newFixtureWithoutApproval(t)
+	ada, order := f.newUser("ada", auth.Operator), f.owed(3600)
+	page, intent := "/admin/orders/"+order.SubjectID(), f.IntentID(order)
+	dispute := func(status string, amount int64) {
+		f.SetDispute(intent, status, amount)
+		f.Notify("charge.dispute.updated", intent)
+	}
+	require.Zero(t, ada.get(page).want(200, "settled with 0").count(shipLink))
+	settle := ada.get(page).href(settleLink)
+	require.NotContains(t, ada.get(settle).raw, "has an open")
+
+	dispute("warning_needs_response", 0)
+	ada.get(settle).want(200, "has an open inquiry", "Maximum $36.00")
+	ada.get(refundURL(order)).want(200, "up to $36.00")
+	dispute("needs_response", 1000)
+	ada.get(settle).want(200, "has an open dispute", "Maximum $26.00")
+	ada.get(refundURL(order)).want(200, "up to $26.00", "taken part of the payment")
+	dispute("under_review", 3600)
+	ada.post(refundURL(order), newForm("amount", "1.00")).want(409, "chargeback has taken the money")
+
+	dispute("won", 0)
+	ada.post(ada.openForm(page, settleLink, "amount", "36.00")).want(303)
+	require.Zero(t, ada.get(page).want(200, "fully refunded or repaid").count(shipLink))
+}
+
+func TestOrphans_AdviseARepaymentOnlyOfWhatIsHeld(t *testing.T) {
+	t.Parallel()
+	const list = "/admin/payments/orphans"
+	f := newFixtureWithoutApproval(t)
+	ada, intent := f.newUser("ada", auth.Operator), f.PayInStripe("")
+	f.SetRefundStatus(f.RefundInStripe(intent, 777), "failed", "expired_or_canceled_card")
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	ada.get(list).want(200, "was closed", "another way")
+
+	f.SetDispute(intent, "needs_response", 500)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	require.NotContains(t, ada.get(list).raw, "another way")
+	path, form := ada.openForm(list, settleLink, "amount", "2.78")
+	ada.get(path).want(200, "has an open dispute", "Maximum $2.77")
+	ada.post(path, form).wantInvalid("amount")
 }
