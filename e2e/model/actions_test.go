@@ -93,7 +93,7 @@ var allActions = []action{
 	{"500 after create", 3, inject("error_500_with_effect", pt.CreateIntent)},
 	{"403 on refund", 2, inject("permission_denied", pt.CreateRefund)},
 	{"500 on refund", 2, inject("error_500_without_effect", pt.CreateRefund)},
-	{"low balance", 3, func(m *machine) bool { return m.stripe.setLowBalance(true) }},
+	{"refuse refund", 3, func(m *machine) bool { return m.stripe.setRefuseNext(true) }},
 	{"fault", 14, (*machine).injectRandom},
 	{"crash", 8, (*machine).armCrash},
 	{"delay create", 1, func(m *machine) bool { return m.stripe.delay("/payment_intents") }},

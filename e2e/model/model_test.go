@@ -73,9 +73,9 @@ var exceptionHistories = map[string]string{
 		"refund part in Stripe, catch up, restore",
 	"a failed reissue is owed once": "order with closed card, work, back up, refund, work, catch up, " +
 		"refund, work, catch up, restore",
-	"a reissue stays one": "order, work, low balance, refund, work, back up, refund, work, restore, reconcile",
+	"a reissue stays one": "order, work, refuse refund, refund, work, back up, refund, work, restore, reconcile",
 	"an earlier refund is no reissue": "order, work, back up, refund part in Stripe, wait 20m, restore, " +
-		"low balance, refund, work",
+		"refuse refund, refund, work",
 	"a chargeback ends a debt": "order disputed, work, refund, work, back up, lose dispute, catch up, restore",
 	"a repaid payment is not refunded": "order with closed card, work, refund all in Stripe, catch up, settle, " +
 		"back up, refund, work, restore",

@@ -25,7 +25,7 @@ type simulator struct {
 	delayPath string // suffix of the next POST to delay
 	delayed   []*http.Request
 
-	lowBalance bool            // the next new refund is refused
+	refuseNext bool            // the next new refund is refused
 	refused    map[string]bool // by idempotency key, for each refund received
 }
 
@@ -46,7 +46,7 @@ func (s *simulator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.refuses(r) {
-		http.Error(w, `{"error": {"type": "invalid_request_error", "code": "balance_insufficient"}}`,
+		http.Error(w, `{"error": {"type": "invalid_request_error", "code": "charge_not_refundable"}}`,
 			http.StatusBadRequest)
 		return
 	}
@@ -61,23 +61,23 @@ func (s *simulator) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusGatewayTimeout)
 }
 
-// refuses reports whether r is a refund that met a low balance when it was first sent. Unlike a test card, a low
-// balance lets a reissue succeed.
+// refuses reports whether r is a refund that was first sent while refuseNext was set. Unlike a test card, such a
+// refusal lets a reissue succeed.
 func (s *simulator) refuses(r *http.Request) bool {
 	if r.Method != http.MethodPost || r.URL.Path != "/v1/refunds" {
 		return false
 	}
 	key := r.Header.Get("Idempotency-Key")
 	if _, seen := s.refused[key]; !seen {
-		s.refused[key], s.lowBalance = s.lowBalance, false
+		s.refused[key], s.refuseNext = s.refuseNext, false
 	}
 	return s.refused[key]
 }
 
-func (s *simulator) setLowBalance(low bool) bool {
+func (s *simulator) setRefuseNext(refuse bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lowBalance = low
+	s.refuseNext = refuse
 	return true
 }
 
@@ -117,7 +117,7 @@ func (s *simulator) inject(kind, endpoint string) bool {
 
 func (s *simulator) clearFaults() bool {
 	s.delay("")
-	s.setLowBalance(false)
+	s.setRefuseNext(false)
 	s.call(http.MethodDelete, "/_sim/faults", "", nil)
 	return true
 }
