@@ -23,8 +23,9 @@ var all = flag.Bool("all-interleavings", false, "run every interleaving instead 
 const sampleRate = 16
 
 const (
-	closedCard   = "pm_card_refundFail"    // its refunds succeed, and fail when the clock advances
-	disputedCard = "pm_card_createDispute" // it is disputed as soon as it is captured
+	failingCard  = "pm_card_refundFailRepeatedly" // its refunds succeed, and fail when the clock advances
+	closedCard   = "pm_card_refundFail"           // like failingCard, but refunds are refused after a failure
+	disputedCard = "pm_card_createDispute"        // it is disputed as soon as it is captured
 
 	automatic = payments.CaptureAutomatic
 	manual    = payments.CaptureManual
@@ -40,40 +41,44 @@ type situation struct {
 }
 
 var situations = []situation{
-	{"new", closedCard, automatic, nil},
-	{"new uncaptured", closedCard, manual, nil},
+	{"new", failingCard, automatic, nil},
+	{"new uncaptured", failingCard, manual, nil},
 	{"new disputed", disputedCard, automatic, nil},
 	{"new disputed on capture", disputedCard, manual, nil},
 
-	{"lost", closedCard, automatic, []step{lose}},
-	{"lost old", closedCard, automatic, []step{lose, expireKeys}},
-	{"lost old uncaptured", closedCard, manual, []step{lose, expireKeys}},
+	{"lost", failingCard, automatic, []step{lose}},
+	{"lost old", failingCard, automatic, []step{lose, expireKeys}},
+	{"lost old uncaptured", failingCard, manual, []step{lose, expireKeys}},
 	{"lost old disputed", disputedCard, automatic, []step{lose, expireKeys}},
-	{"lost owed", closedCard, automatic, []step{send, refund, failRefunds, lose}},
-	{"lost old refunded", closedCard, automatic, []step{send, expireKeys, refundAll, lose}},
+	{"lost owed", failingCard, automatic, []step{send, refund, failRefunds, lose}},
+	{"lost old refunded", failingCard, automatic, []step{send, expireKeys, refundAll, lose}},
 
-	{"orphan", closedCard, automatic, []step{lose, syncIntent}},
-	{"orphan old", closedCard, automatic, []step{lose, expireKeys, syncIntent}},
-	{"orphan uncaptured", closedCard, manual, []step{lose, syncIntent}},
+	{"orphan", failingCard, automatic, []step{lose, syncIntent}},
+	{"orphan old", failingCard, automatic, []step{lose, expireKeys, syncIntent}},
+	{"orphan uncaptured", failingCard, manual, []step{lose, syncIntent}},
 	{"orphan old uncaptured", disputedCard, manual, []step{lose, expireKeys, syncIntent}},
 	{"orphan disputed", disputedCard, automatic, []step{lose, syncIntent}},
-	{"orphan returned", closedCard, automatic, []step{lose, syncIntent, returnOrphan}},
-	{"orphan old refunded", closedCard, automatic, []step{lose, expireKeys, syncIntent, refundAll}},
-	{"orphan reopened", closedCard, automatic, []step{lose, syncIntent, returnOrphan, send, failRefunds}},
-	{"orphan settled", closedCard, automatic, []step{lose, syncIntent, settle}},
-	{"orphan old settled", closedCard, automatic, []step{lose, expireKeys, syncIntent, refundPart, settle}},
+	{"orphan returned", failingCard, automatic, []step{lose, syncIntent, returnOrphan}},
+	{"orphan old refunded", failingCard, automatic, []step{lose, expireKeys, syncIntent, refundAll}},
+	{"orphan reopened", failingCard, automatic, []step{lose, syncIntent, returnOrphan, send, failRefunds}},
+	{"orphan closed", closedCard, automatic, []step{lose, syncIntent, returnOrphan, failRefunds}},
+	{"orphan settled", failingCard, automatic, []step{lose, syncIntent, settle}},
+	{"orphan old settled", failingCard, automatic, []step{lose, expireKeys, syncIntent, refundPart, settle}},
 	{"duplicate", paymentstest.Visa, automatic, []step{send, payAgainInStripe}},
 
-	{"authorized", closedCard, manual, []step{send}},
+	{"authorized", failingCard, manual, []step{send}},
 	{"paid disputed", disputedCard, automatic, []step{send}},
-	{"paid refunded", closedCard, automatic, []step{send, refund}},
-	{"paid owed", closedCard, automatic, []step{send, refund, failRefunds}},
-	{"paid settled", closedCard, automatic, []step{send, refund, failRefunds, settle}},
+	{"paid refunded", failingCard, automatic, []step{send, refund}},
+	{"paid owed", failingCard, automatic, []step{send, refund, failRefunds}},
+	{"paid owed closed", closedCard, automatic, []step{send, refund, failRefunds}},
+	{"paid settled", failingCard, automatic, []step{send, refund, failRefunds, settle}},
 }
 
 var (
-	firstActors  = []step{send, anotherCard, syncIntent, returnOrphan, reconcileAll, refund}
-	changes      = []step{nothing, refundAll, refundPart, failRefunds, captureAll, capturePart, cancel, loseDispute}
+	firstActors = []step{send, anotherCard, syncIntent, returnOrphan, reconcileAll, refund}
+	changes     = []step{
+		nothing, refundAll, refundPart, failRefunds, captureAll, capturePart, cancel, winDispute, loseDispute,
+	}
 	secondActors = []step{nothing, send, anotherCard, returnOrphan, settle, undo, reconcileAll, refund}
 )
 

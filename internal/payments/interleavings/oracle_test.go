@@ -27,7 +27,6 @@ type intent struct {
 	Capturable int64 `json:"amount_capturable"`
 
 	refunded      int64  // by refunds that have not failed
-	external      int64  // the part of refunded that the shop did not request
 	returned      bool   // one of those refunds is the return of an orphan
 	failed        int64  // the sum of the failed refunds
 	largestFailed int64  // the amount of the largest failed refund
@@ -64,16 +63,13 @@ func (w *world) intents() []intent {
 			continue
 		}
 		pi.refunded = pi.Received - pi.Amount // Stripe lists the uncaptured part as a refund
-		pi.external = pi.refunded
 		for _, r := range list[object](w, "/v1/refunds?payment_intent="+pi.ID) {
 			if r.Status == "failed" {
 				pi.failed, pi.largestFailed = pi.failed+r.Amount, max(pi.largestFailed, r.Amount)
 				continue
 			}
 			pi.refunded += r.Amount
-			if r.Metadata[stripe.MetadataOperation] == "" {
-				pi.external += r.Amount
-			} else if r.Metadata[stripe.MetadataRefund] == "" {
+			if r.Metadata[stripe.MetadataOperation] != "" && r.Metadata[stripe.MetadataRefund] == "" {
 				pi.returned = true
 			}
 		}
@@ -143,8 +139,8 @@ func (w *world) finishAndCheck() {
 		} else {
 			w.checkOrphan(pi, orphans, len(settlements) > 0)
 		}
-		if pi.ID == w.settled.ID && len(settlements) > 0 && pi.external > w.settled.external {
-			w.require(settlements[0].ChangedAt != nil, "a refund in Stripe after a settlement went unnoticed")
+		if pi.ID == w.settled.ID && len(settlements) > 0 && pi.refunded > w.settled.refunded {
+			w.require(settlements[0].ChangedAt != nil, "a refund after a settlement went unnoticed")
 		}
 		if pi.disputed() {
 			disputes++
@@ -194,6 +190,9 @@ func (w *world) checkDebt(pi intent, p payments.Payment, settlements []payments.
 		SELECT count(*) FROM refunds WHERE state = 'failed' AND provider_ref IS NULL`))
 	least := min(max(pi.largestFailed, min(refused, refundAmount))-pi.refunded, pi.held()) - settled
 	most := max(min(pi.failed+refused, pi.held())-settled, 0)
+	if pi.disputed() { // the chargeback has taken the whole payment
+		least, most = 0, 0
+	}
 	w.require(least <= owed && owed <= most, "the debt is %d, want %d to %d", owed, least, most)
 }
 

@@ -42,7 +42,7 @@ var (
 	payAgainInStripe = step{run: func(w *world) {
 		w.payments++
 		w.PayInStripe(fmt.Sprintf("amount=3600&payment_method=%s&metadata[order_id]=%s&metadata[payment_id]=%[2]s",
-			closedCard, w.publicID))
+			failingCard, w.publicID))
 	}}
 )
 
@@ -61,6 +61,9 @@ var (
 	cancel      = step{"cancel", uncaptured, func(w *world) {
 		w.API(http.MethodPost, "/v1/payment_intents/"+w.newestID()+"/cancel", nil, nil)
 	}}
+	winDispute = step{"dispute won", func(w *world) bool { return w.newest().disputed() }, func(w *world) {
+		w.SetDispute(w.newestID(), "won", 0)
+	}}
 	loseDispute = step{"dispute lost", func(w *world) bool { return w.newest().disputed() }, func(w *world) {
 		w.API(http.MethodPost, "/v1/disputes/"+w.DisputeID(w.newestID())+"/close", nil, nil)
 	}}
@@ -70,7 +73,8 @@ func uncaptured(w *world) bool { return w.newest().Capturable > 0 }
 
 func refundable(w *world) bool {
 	pi := w.newest()
-	return pi.Received > pi.refunded && pi.dispute == ""
+	return pi.Received > pi.refunded && (pi.dispute == "" || pi.dispute == "won") &&
+		(w.card != closedCard || pi.failed == 0)
 }
 
 // What the workers do.
