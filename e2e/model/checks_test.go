@@ -85,6 +85,9 @@ func (m *machine) checkRefunds() {
 	recorded, status := m.recordedRefunds(), map[refundKey]string{}
 	for _, refund := range m.account.refunds {
 		status[refund.key()] = refund.Status
+		if !refund.stands() {
+			status[refund.key()] = "failed" // the shop has no separate state for a canceled refund
+		}
 		isRecorded := slices.ContainsFunc(recorded, func(r recordedRefund) bool { return r.ID == refund.ID })
 		m.expect(isRecorded || m.payment(intent{ID: refund.PaymentIntent}).ID == 0,
 			"unrecorded refund of %d, %s at Stripe", refund.Amount, refund.Status)

@@ -19,6 +19,7 @@ type refundTimes struct {
 	failed    int // at Stripe
 	reported  int // first shown as failed by the shop
 
+	canceled  bool      // at Stripe
 	unaware   bool      // requested while a restore had made the shop forget a failure
 	createdAt time.Time // by Stripe's clock
 	recordAt  time.Time // when the shop's latest record of it was created
@@ -61,6 +62,7 @@ func (m *machine) observeRefunds() {
 	for _, r := range m.account.refunds {
 		times := timesOf(r.key())
 		times.created, times.createdAt = cmp.Or(times.created, now), time.Unix(r.Created, 0)
+		times.canceled = r.Status == "canceled"
 		if r.Status == "failed" {
 			times.failed = cmp.Or(times.failed, now)
 		}
@@ -100,7 +102,7 @@ func (m *machine) checkDebts() {
 	m.expect(m.exceptions().OwedRefunds == int64(len(debts)), "the count of debts differs from their list")
 	for _, i := range m.account.intents {
 		repaid, _ := m.settled(i.ID)
-		limit := max(m.account.held(i)-repaid, 0)
+		limit := max(m.account.held(i)-m.account.disputed(i, chargeback)-repaid, 0)
 		least, most := m.owed(i.ID, recorded)
 		least, most = min(least, limit), min(most, limit)
 		m.expect(debts[i.ID] >= least, "lost debt: %d is listed, but at least %d is owed", debts[i.ID], least)
@@ -108,7 +110,8 @@ func (m *machine) checkDebts() {
 	}
 }
 
-// owed returns bounds on a payment's debt. A failure adds to the debt, and a later refund pays it off.
+// owed returns bounds on a payment's debt. A failure adds to the debt, and a later refund pays it off. A refund that
+// was abandoned or canceled does neither.
 //
 // A refund that was requested while the shop showed a failure is a reissue. A refund that Stripe had created
 // before the failure is not. In between, it may count as either, and only then do the bounds differ.
@@ -126,6 +129,15 @@ func (m *machine) owed(intent string, recorded []recordedRefund) (least, most in
 	}
 	for _, r := range recorded { // checkRefunds has shown that these include all of Stripe's
 		if r.PaymentIntent != intent || r.Abandoned && r.ID == "" {
+			continue
+		}
+		if times := m.refundTimes[r.key()]; times.canceled {
+			// A settlement may have counted on this refund as a reissue, and so left out that part of the debt.
+			for _, s := range m.settlements {
+				if s.intent == intent && times.requested < s.at && !slices.Contains(s.covers, r.key()) {
+					high = append(high, debtChange{at: s.at, failed: r.Amount})
+				}
+			}
 			continue
 		}
 		lowChanges, highChanges := m.refundTimes[r.key()].changes(r)

@@ -20,9 +20,10 @@ import (
 
 // Test cards that pay, and cause trouble later.
 const (
-	closedCard   = "pm_card_refundFail"    // each refund succeeds, and fails when the clock has moved 30 seconds
-	slowCard     = "pm_card_pendingRefund" // each refund is pending for 30 seconds
-	disputedCard = "pm_card_createDispute" // the payment is disputed as soon as it is captured
+	closedCard   = "pm_card_refundFail"           // a refund fails after 30 seconds, and further refunds are refused
+	failingCard  = "pm_card_refundFailRepeatedly" // each refund succeeds, and fails after 30 seconds
+	slowCard     = "pm_card_pendingRefund"        // each refund is pending for 30 seconds
+	disputedCard = "pm_card_createDispute"        // the payment is disputed as soon as it is captured
 )
 
 // reactionTime passes before anyone asks for a refund, because Stripe's times are whole seconds.
@@ -66,12 +67,39 @@ func refundInStripe(percent int64) func(*machine) bool {
 	}
 }
 
-func (m *machine) loseDispute() bool {
-	open := m.account.openDisputes()
-	if len(open) > 0 {
-		m.stripe.call(http.MethodPost, "/v1/disputes/"+pick(m, open).ID+"/close", "", nil)
+// cancelRefund cancels a refund in Stripe's dashboard.
+func (m *machine) cancelRefund() bool {
+	standing := slices.DeleteFunc(slices.Clone(m.account.refunds), func(r refund) bool { return !r.stands() })
+	if len(standing) == 0 {
+		return false
 	}
-	return len(open) > 0
+	r := pick(m, standing)
+	m.note("%s for %d", r.ID, r.Amount)
+	m.stripe.call(http.MethodPost, "/_sim/refunds/"+accountName+"/"+r.ID, "status=canceled", nil)
+	return true
+}
+
+// openDispute opens a chargeback or an inquiry for the whole of a payment that has never been disputed.
+func openDispute(status string) func(*machine) bool {
+	return func(m *machine) bool {
+		paid := slices.DeleteFunc(slices.Clone(m.account.intents), func(i intent) bool {
+			return i.Status != "succeeded" || m.account.hasDispute(i.ID)
+		})
+		if len(paid) > 0 {
+			m.stripe.setDispute(pick(m, paid).ID, status)
+		}
+		return len(paid) > 0
+	}
+}
+
+func closeDispute(status string) func(*machine) bool {
+	return func(m *machine) bool {
+		open := m.account.openDisputes()
+		if len(open) > 0 {
+			m.stripe.setDispute(pick(m, open).PaymentIntent, status)
+		}
+		return len(open) > 0
+	}
 }
 
 func (m *machine) orphans() []payments.OrphanPayment {
@@ -144,7 +172,8 @@ func (m *machine) settleOne() bool {
 	return len(intents) > 0
 }
 
-// settle repays none, half or all of what the shop says is owed, and reports whether the shop accepted that.
+// settle repays none, half or all of what the shop says is owed, or all that the payment holds. It reports whether the
+// shop accepted that.
 func (m *machine) settle(intent string) bool {
 	return m.attempt(intent, func(tx pgx.Tx) error {
 		open, err := payments.FindUnsettled(m.ctx, tx, intent)
@@ -152,6 +181,11 @@ func (m *machine) settle(intent string) bool {
 			return err
 		}
 		s := settlement{intent: intent, orphan: open.Orphan, repaid: open.Owed.Amount * int64(m.choose(3)) / 2}
+		payment, recorded, err := payments.PaymentByIntent(m.ctx, tx, intent)
+		m.must(err)
+		if recorded && !m.account.hasDispute(intent) && m.choose(4) == 1 {
+			s.repaid = payment.Refundable().Amount
+		}
 		m.note("repaying %d of %d", s.repaid, open.Owed.Amount)
 		stored, err := payments.Settle(m.ctx, tx, payments.SettleRequest{
 			PaymentIntent: intent, Version: open.Version, Repaid: s.repaid, Note: "By check.", Actor: operator.Name,

@@ -71,7 +71,18 @@ var exceptionHistories = map[string]string{
 	"a debt outlives a restore": "order with closed card, work, back up, refund, work, catch up, restore, wait 8d",
 	"two failed refunds are both owed": "order with closed card, work, back up, refund part in Stripe, " +
 		"refund part in Stripe, catch up, restore",
-	"a failed reissue is owed once": "order with closed card, work, back up, refund, work, catch up, " +
+	"a refused reissue is owed once": "order with closed card, work, back up, refund, work, catch up, " +
+		"refund, work, restore, resend all",
+	"a canceled refund is not owed": "order, work, back up, refund, work, cancel refund, catch up, restore",
+	"a canceled reissue pays nothing": "order, work, refuse refund, refund, work, refund, work, back up, " +
+		"cancel refund, catch up, restore",
+	"a reissue is canceled after a settlement": "order with failing refunds, work, refund part in Stripe, catch up, " +
+		"refund, work, settle, back up, cancel refund, catch up, restore",
+	"an open chargeback covers a debt": "order disputed, work, back up, refund, work, restore, resend all",
+	"a debt returns after a win": "order with closed card, work, refund, work, catch up, open chargeback, " +
+		"catch up, back up, win dispute, catch up, restore",
+	"an inquiry leaves a debt": "order with closed card, work, open inquiry, back up, refund, work, catch up, restore",
+	"a failed reissue is owed once": "order with failing refunds, work, back up, refund, work, catch up, " +
 		"refund, work, catch up, restore",
 	"a reissue stays one": "order, work, refuse refund, refund, work, back up, refund, work, restore, reconcile",
 	"an earlier refund is no reissue": "order, work, back up, refund part in Stripe, wait 20m, restore, " +
@@ -81,7 +92,7 @@ var exceptionHistories = map[string]string{
 		"back up, refund, work, restore",
 	"a settlement is repeated": "order with closed card, work, back up, refund, work, catch up, settle, " +
 		"restore, catch up, settle, resend all, work",
-	"an undone settlement is owed": "order with closed card, work, refund, work, catch up, settle, back up, " +
+	"an undone settlement is owed": "order with failing refunds, work, refund, work, catch up, settle, back up, " +
 		"refund, work, catch up, undo, restore, undo",
 	"a settled orphan is not adopted": "back up, order, work, restore, reconcile, settle, resend all, work, " +
 		"undo, another card, work, refund part in Stripe",

@@ -15,6 +15,8 @@ import (
 	"once/stripesim"
 )
 
+var accountName = strings.TrimPrefix(secretKey, "sk_test_")
+
 // simulator is Stripe, behind a network that can delay a request until long after its sender has given up.
 type simulator struct {
 	m       *machine
@@ -158,12 +160,21 @@ type refund struct {
 	}
 }
 
+// stands reports whether the refund has reached the customer, or still may.
+func (r refund) stands() bool { return r.Status != "failed" && r.Status != "canceled" }
+
 func (r refund) key() refundKey {
 	if r.Metadata.Request != "" {
 		r.ID = ""
 	}
 	return refundKey{r.PaymentIntent, r.ID, r.Amount}
 }
+
+// The statuses of an open dispute.
+const (
+	chargeback = "needs_response"
+	inquiry    = "warning_needs_response"
+)
 
 type dispute struct {
 	ID, Status    string
@@ -190,26 +201,41 @@ func (s *simulator) account() account {
 
 func (a account) refunded(i intent) (total int64) {
 	for _, r := range a.refunds {
-		if r.PaymentIntent == i.ID && r.Status != "failed" {
+		if r.PaymentIntent == i.ID && r.stands() {
 			total += r.Amount
 		}
 	}
 	return total
 }
 
-// held returns what is authorized, or captured and neither refunded nor charged back.
+// held returns what is authorized, or captured and neither refunded nor lost in a dispute.
 func (a account) held(i intent) int64 {
-	held := i.Capturable + i.Received - a.refunded(i)
+	return max(i.Capturable+i.Received-a.refunded(i)-a.disputed(i, "lost"), 0)
+}
+
+// disputed returns the amount of a payment's dispute, if the dispute has the status.
+func (a account) disputed(i intent, status string) int64 {
 	for _, d := range a.disputes {
-		if d.PaymentIntent == i.ID && d.Status == "lost" {
-			held -= d.Amount
+		if d.PaymentIntent == i.ID && d.Status == status {
+			return d.Amount
 		}
 	}
-	return held
+	return 0
+}
+
+func (a account) hasDispute(intent string) bool {
+	return slices.ContainsFunc(a.disputes, func(d dispute) bool { return d.PaymentIntent == intent })
 }
 
 func (a account) openDisputes() []dispute {
-	return slices.DeleteFunc(slices.Clone(a.disputes), func(d dispute) bool { return d.Status == "lost" })
+	return slices.DeleteFunc(slices.Clone(a.disputes), func(d dispute) bool {
+		return d.Status != chargeback && d.Status != inquiry
+	})
+}
+
+func (s *simulator) setDispute(intent, status string) {
+	s.m.note("%s", intent)
+	s.call(http.MethodPost, "/_sim/payment_intents/"+accountName+"/"+intent+"/dispute", "status="+status, nil)
 }
 
 // list returns a collection, newest first. If the request uses up a fault that was meant for the shop, list arms the
