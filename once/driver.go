@@ -19,6 +19,9 @@ func (c *Client) Driver() Driver { return Driver{c} }
 // Pool returns the pool that was passed to [NewClient]. Its statements are not qualified with Config.Schema.
 func (d Driver) Pool() *pgxpool.Pool { return d.client.pool }
 
+// HasHandler reports whether [Kind.Handle] has registered a handler for the kind with the given name.
+func (d Driver) HasHandler(kind string) bool { return d.client.handlers[kind].run != nil }
+
 // AddTask is like [Client.Every], but may be called while the sweeper is running, as from a handler. Only the first
 // call with a given name adds a task, so a handler may call it on every run. The sweeper checks once a minute whether
 // such a task is due.

@@ -45,19 +45,11 @@ func (s Services) register(client *once.Client) {
 // checkHandlers returns an error that names each routed kind that client could not run.
 func checkHandlers(client *once.Client, routes effects.Routes) (err error) {
 	for _, r := range routes.All() {
-		if !hasHandler(client, r.Kind()) {
+		if !client.Driver().HasHandler(r.Kind()) {
 			err = errors.Join(err, fmt.Errorf("%s has no handler; register one in internal/app/effects.go", r))
 		}
 	}
 	return err
-}
-
-// hasHandler relies on once.Kind.Handle, which panics if the kind already has a handler. If hasHandler reports false,
-// it has registered an unusable handler, and client must be discarded.
-func hasHandler(client *once.Client, kind string) (found bool) {
-	defer func() { found = recover() != nil }()
-	once.NewKind[any, any](kind, nil).Handle(client, nil)
-	return false
 }
 
 // jobRoutes lists the topics that call for a job but no new operation. Package effects has all other topics, and
