@@ -81,7 +81,7 @@ func (c *Comparer) comparePayment(ctx context.Context, pi *sdk.PaymentIntent) (F
 		return FindingNone, nil
 	}
 	// The order stays paid, because it may have shipped.
-	return c.openReview(ctx, Review{
+	return c.reportMismatch(ctx, Review{
 		ProviderRef: pi.ID, OrderID: payment.OrderID, OpKey: payment.OpKey,
 		Expected: payment.Amount, Received: received,
 		Note: fmt.Sprintf("Stripe captured %s, but %s is recorded", received, payment.Amount),
@@ -108,7 +108,7 @@ func (c *Comparer) CompareRefund(ctx context.Context, remote *sdk.Refund) (Findi
 	case !found, stripe.Unsuccessful(remote):
 		return FindingStale, local, nil
 	case local.Amount != amountOf(remote), local.State == StateFailed && remote.Status == sdk.RefundStatusSucceeded:
-		finding, err := c.openReview(ctx, Review{
+		finding, err := c.reportMismatch(ctx, Review{
 			ProviderRef: remote.ID, OrderID: local.OrderID, OpKey: cmp.Or(local.OpKey, payment.OpKey),
 			Expected: local.Amount, Received: amountOf(remote),
 			Note: fmt.Sprintf("Stripe refunded %s (%s), but refund %s is recorded as %s (%s)",

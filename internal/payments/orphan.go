@@ -91,8 +91,8 @@ func OrphanPayments(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]O
 		LIMIT @limit`, f.args())
 }
 
-// OpenOrphan returns an open orphan, or the zero value if the PaymentIntent is not one.
-func OpenOrphan(ctx context.Context, db postgres.DB, intent string) (OrphanPayment, error) {
+// FindOpenOrphan returns an open orphan, or the zero value if the PaymentIntent is not one.
+func FindOpenOrphan(ctx context.Context, db postgres.DB, intent string) (OrphanPayment, error) {
 	orphan, err := getOrphan(ctx, db, intent)
 	if err != nil || orphan.State != OrphanOpen {
 		return OrphanPayment{}, err

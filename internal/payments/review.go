@@ -78,8 +78,8 @@ func resolveReview(ctx context.Context, db postgres.DB, ref string) error {
 	return nil
 }
 
-// openReview returns FindingMismatch, unless the review has been settled.
-func (c *Comparer) openReview(ctx context.Context, r Review) (Finding, error) {
+// reportMismatch returns FindingMismatch, unless the review has been settled.
+func (c *Comparer) reportMismatch(ctx context.Context, r Review) (Finding, error) {
 	if open, err := insertReview(ctx, c.pool, r); err != nil || !open {
 		return FindingNone, err
 	}
@@ -102,7 +102,7 @@ func (c *Comparer) reviewDuplicate(ctx context.Context, payment Payment, remote 
 	if err != nil || !found {
 		return err
 	}
-	_, err = c.openReview(ctx, Review{
+	_, err = c.reportMismatch(ctx, Review{
 		ProviderRef: remote.ID, OrderID: payment.OrderID, OpKey: payment.OpKey,
 		Expected: money.Money{Currency: imported.Amount.Currency}, Received: imported.Amount,
 		Note: fmt.Sprintf("Stripe refunded %s as a duplicate of refund %s", imported.Amount,

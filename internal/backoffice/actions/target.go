@@ -97,7 +97,7 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 
 // loadOrphan reads the open orphan that is t's subject, if there is one.
 func (t *target) loadOrphan(ctx context.Context, db postgres.DB) (err error) {
-	if t.orphan, err = payments.OpenOrphan(ctx, db, t.SubjectID); err != nil || t.orphan.Intent == "" {
+	if t.orphan, err = payments.FindOpenOrphan(ctx, db, t.SubjectID); err != nil || t.orphan.Intent == "" {
 		return err
 	}
 	t.settling, err = pendingSettlement(ctx, db, t.SubjectID)
