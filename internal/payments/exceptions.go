@@ -29,7 +29,7 @@ type Exceptions struct {
 	Disputes    int64 `json:"disputes"` // awaiting evidence
 	Reviews     int64 `json:"reviews"`
 	Orphans     int64 `json:"orphans"`
-	OwedRefunds int64 `json:"reversed_refunds"` // payments with a Debt; the JSON name is that of 0.5.0
+	OwedRefunds int64 `json:"owed_refunds"` // payments with a Debt
 	// ExpiringAuthorizations are over five days old and have no capture or void. Most expire after seven.
 	ExpiringAuthorizations int64 `json:"expiring_authorizations"`
 	// ExpiringCursor is the ListFilter.After at which those authorizations start, or 0 if there are none.

@@ -58,7 +58,7 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	require.Contains(t, doc.Find(".invariant-list").Text(), "No duplicate charges")
 	require.NotContains(t, doc.Text(), verify.NoDuplicateCharges)
 	require.Equal(t, map[string]any{
-		"disputes": 2.0, "reviews": 0.0, "orphans": 1.0, "reversed_refunds": 1.0, "expiring_authorizations": 0.0,
+		"disputes": 2.0, "reviews": 0.0, "orphans": 1.0, "owed_refunds": 1.0, "expiring_authorizations": 0.0,
 		"pending_refunds": 0.0,
 	}, d.json("/admin/api/overview")["exceptions"])
 }
