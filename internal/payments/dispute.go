@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -39,16 +38,6 @@ type Dispute struct {
 	ClosedAt      *time.Time
 }
 
-// IsInquiry reports whether the dispute is an inquiry, open or closed. Unlike a chargeback, an inquiry takes no money.
-func (d Dispute) IsInquiry() bool { return strings.HasPrefix(d.State, "warning_") }
-
-// BlocksShipment reports whether the money is at risk or gone: the dispute is neither won, nor an inquiry that closed
-// without a chargeback.
-func (d Dispute) BlocksShipment() bool { return d.State != "won" && d.State != "warning_closed" }
-
-// HasTakenFunds reports whether the dispute is a chargeback that has not been won.
-func (d Dispute) HasTakenFunds() bool { return d.BlocksShipment() && !d.IsInquiry() }
-
 // Disputes is a list of disputes, newest first.
 type Disputes []Dispute
 
@@ -60,7 +49,7 @@ func (all Disputes) Of(payment string) Disputes {
 // CheckShipment returns a Conflict if one of an order's disputes blocks its shipment.
 func (all Disputes) CheckShipment() error {
 	switch {
-	case slices.ContainsFunc(all, Dispute.HasTakenFunds):
+	case slices.ContainsFunc(all, func(d Dispute) bool { return d.BlocksShipment() && !d.IsInquiry() }):
 		return errDisputed
 	case slices.ContainsFunc(all, Dispute.BlocksShipment):
 		return errInquiry
@@ -114,6 +103,7 @@ func (s *Service) recordDispute(
 	if err := lockOrderPayments(ctx, tx, payment.OrderID); err != nil {
 		return err
 	}
+	status := disputeStatuses[string(d.Status)]
 	var previous string
 	var transition int
 	err := tx.QueryRow(ctx, `
@@ -131,7 +121,7 @@ func (s *Service) recordDispute(
 		pgx.NamedArgs{
 			"id": d.ID, "order": payment.OrderID, "payment": payment.ID, "reason": d.Reason, "state": d.Status,
 			"amount": d.Amount, "currency": d.Currency, "due": zeronull.Timestamptz(stripe.EvidenceDue(d)),
-			"opened": time.Unix(d.Created, 0), "fetched": fetchedAt, "closed": stripe.Closed(d),
+			"opened": time.Unix(d.Created, 0), "fetched": fetchedAt, "closed": status.closed,
 		}).Scan(&previous, &transition)
 	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
 		return fmt.Errorf("recording dispute %s: %w", d.ID, err)
@@ -146,7 +136,7 @@ func (s *Service) recordDispute(
 		return nil
 	}
 
-	escalated := Dispute{State: previous}.IsInquiry() && Dispute{State: string(d.Status)}.HasTakenFunds()
+	escalated := disputeStatuses[previous].inquiry && status.taken
 	if previous == "" || escalated || d.Status == sdk.DisputeStatusLost {
 		if err := warnIfSettled(ctx, tx, payment.ProviderRef); err != nil {
 			return err
@@ -164,7 +154,7 @@ func (s *Service) recordDispute(
 		}
 	}
 	switch {
-	case stripe.Closed(d):
+	case status.closed:
 		return publish(ctx, tx, TopicDisputeClosed, payment.OrderID, change)
 	case previous != "":
 		return publish(ctx, tx, TopicDisputeUpdated, payment.OrderID, change)

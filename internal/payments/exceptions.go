@@ -65,7 +65,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 		WITH actionable_disputes AS (
 			SELECT state
 			FROM `+allDisputes+`
-			WHERE closed_at IS NULL AND state IN ('needs_response', 'warning_needs_response')
+			WHERE closed_at IS NULL AND `+needsResponse+`
 		), expiring AS (
 			SELECT id
 			FROM payments p
@@ -83,7 +83,7 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 			(SELECT count(*) FROM debts),
 			(SELECT count(*) FROM expiring),
 			(SELECT coalesce(max(id) + 1, 0) FROM expiring),
-			(SELECT count(*) FROM actionable_disputes WHERE state = 'warning_needs_response'),
+			(SELECT count(*) FROM actionable_disputes WHERE `+isInquiry+`),
 			(SELECT count(*) FROM overdue),
 			(SELECT coalesce(max(id) + 1, 0) FROM overdue)`)
 	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Exceptions])

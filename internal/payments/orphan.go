@@ -66,13 +66,13 @@ func (o OrphanPayment) Available() money.Money {
 }
 
 // selectOrphans has defaults for a row that is not an orphan, and for one that 0.5.0 wrote.
-const selectOrphans = `
+var selectOrphans = `
 	SELECT provider_ref, payment, order_public_id, ` + orphanState + `,
 		(coalesce(amount, 0), coalesce(currency, '')), (coalesce(held, amount, 0), coalesce(currency, '')),
 		((
 			SELECT coalesce(sum(d.amount), 0)::bigint
 			FROM orphan_disputes d
-			WHERE payment_intent = u.provider_ref AND closed_at IS NULL AND NOT starts_with(state, 'warning_')
+			WHERE payment_intent = u.provider_ref AND ` + isOpenChargeback + `
 		), coalesce(currency, '')),
 		coalesce(uncaptured, note LIKE '%(uncaptured)', false),
 		EXISTS (SELECT FROM orphan_disputes WHERE payment_intent = u.provider_ref AND closed_at IS NULL OFFSET 0),

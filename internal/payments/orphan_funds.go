@@ -137,7 +137,7 @@ func recordOrphanDisputes(ctx context.Context, tx pgx.Tx, f funds) (anyNew bool,
 			pgx.NamedArgs{
 				"id": d.ID, "intent": f.intent.ID, "reason": d.Reason, "state": d.Status,
 				"amount": d.Amount, "currency": d.Currency, "due": zeronull.Timestamptz(stripe.EvidenceDue(d)),
-				"opened": time.Unix(d.Created, 0), "closed": stripe.Closed(d),
+				"opened": time.Unix(d.Created, 0), "closed": disputeStatuses[string(d.Status)].closed,
 			}).Scan(&known)
 		if err != nil {
 			return false, fmt.Errorf("recording dispute %s: %w", d.ID, err)

@@ -17,16 +17,7 @@ func EvidenceDue(d *sdk.Dispute) time.Time {
 	return time.Unix(d.EvidenceDetails.DueBy, 0)
 }
 
-// Closed reports whether a dispute has been decided.
-func Closed(d *sdk.Dispute) bool {
-	switch d.Status {
-	case "won", "lost", "warning_closed", "charge_refunded", "prevented":
-		return true
-	}
-	return false
-}
-
-// ChargedBack returns how much of the received amount a dispute has charged back. Exchange rates can make a full
+// ChargedBack returns how much of the received amount a lost dispute has taken. Exchange rates can make a full
 // chargeback slightly smaller than the payment, so one within 5% that leaves nothing to refund counts as full.
 func ChargedBack(d *sdk.Dispute, received int64) int64 {
 	switch {

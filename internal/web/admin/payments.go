@@ -241,7 +241,7 @@ func withDispute(state cell, disputes payments.Disputes) cell {
 	}
 	d := mainDispute(disputes)
 	switch {
-	case d.HasTakenFunds():
+	case d.BlocksShipment() && !d.IsInquiry():
 		state.Text, state.Tone = "disputed", ui.NoticeDanger
 	case d.BlocksShipment():
 		state.Text, state.Tone = "inquiry", ui.NoticeWarn
