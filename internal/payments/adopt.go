@@ -19,15 +19,17 @@ import (
 )
 
 // requestAdoption arranges for a charge to record a paid or authorized PaymentIntent, which the caller has saved in
-// unclaimed_intents. If the order has no unfinished charge for it, it starts one without a card.
-// If no order can take the payment, orphanNote says why. It returns ErrNotRecorded while the charge is running.
-func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (orphanNote string, err error) {
+// unclaimed_intents. If the order has no unfinished charge for the payment, requestAdoption starts one without a card.
+//
+// The result is leaveToCharge, or makeOrphan if no order can take the payment. The error is ErrNotRecorded while the
+// charge is running.
+func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (d disposition, err error) {
 	order, err := c.orders.Order(ctx, pi.Metadata[stripe.MetadataOrder])
 	if apperr.KindOf(err) == apperr.NotFound {
-		return "its order is missing, possibly after a database restore", nil
+		return orphanBecause("its order is missing, possibly after a database restore"), nil
 	}
 	if err != nil {
-		return "", err
+		return disposition{}, err
 	}
 
 	var charge Charge
@@ -43,58 +45,59 @@ func (c *Comparer) requestAdoption(ctx context.Context, pi *sdk.PaymentIntent) (
 		if err := awaitCharge(charge, pi.ID); err != nil {
 			return err
 		}
-		orphanNote, err = c.startAdoption(ctx, tx, order, charge, pi)
+		d, err = c.startAdoption(ctx, tx, order, charge, pi)
 		return err
 	})
 	if err != nil || charge.OpKey == "" || charge.Reason == ReasonAmountMismatch {
-		return orphanNote, err
+		return d, err
 	}
-	return orphanNote, c.wake(ctx, charge, pi)
+	return d, c.wake(ctx, charge, pi)
 }
 
 // startAdoption enqueues a new charge if one is needed. charge is the result of chargeOf, or the zero value.
 func (c *Comparer) startAdoption(
 	ctx context.Context, tx pgx.Tx, order orders.Order, charge Charge, pi *sdk.PaymentIntent,
-) (orphanNote string, _ error) {
+) (disposition, error) {
 	initial := pi.Metadata[stripe.MetadataPayment] == order.PublicID
 	switch {
 	case charge.OpKey == "" && !initial:
 		return c.importAdditionalCharge(ctx, tx, order, pi)
 	case charge.OpKey == "":
-		return "", nil // the relay has yet to enqueue the first attempt
+		return disposition{action: leaveToCharge}, nil // the relay has yet to enqueue the first attempt
 	case charge.Outcome == "":
-		return "", nil // the charge's next run will find it
+		return disposition{action: leaveToCharge}, nil // the charge's next run will find it
 	case charge.Outcome == once.Succeeded:
-		return "duplicate of " + charge.PaymentIntent, nil
+		return orphanBecause("duplicate of " + charge.PaymentIntent), nil
 	case !initial, charge.PaymentIntent == pi.ID:
-		return fmt.Sprintf("its charge is recorded as %s", charge.Outcome), nil
+		return orphanBecause(fmt.Sprintf("its charge is recorded as %s", charge.Outcome)), nil
 	}
 
 	if states, err := initialOrphans(ctx, tx, order); err != nil || slices.Contains(states, OrphanSettled) {
-		return "another payment of its order is settled", err
+		return orphanBecause("another payment of its order is settled"), err
 	}
 	if _, err := c.orders.ReopenForPayment(ctx, tx, order.ID); err != nil {
-		return "", err
+		return disposition{}, err
 	}
-	return "", submitAttempt(ctx, tx, c.ops, opstore.SourceReconcile, order, charge, Method{})
+	return disposition{action: leaveToCharge},
+		submitAttempt(ctx, tx, c.ops, opstore.SourceReconcile, order, charge, Method{})
 }
 
 // importAdditionalCharge recreates a request that a restore has erased, under its original ID. The client's retry is
 // then an ordinary duplicate.
 func (c *Comparer) importAdditionalCharge(
 	ctx context.Context, tx pgx.Tx, order orders.Order, pi *sdk.PaymentIntent,
-) (orphanNote string, _ error) {
+) (disposition, error) {
 	payment, purpose := pi.Metadata[stripe.MetadataPayment], Purpose(pi.Metadata[stripe.MetadataPurpose])
 	balance, err := openBalance(ctx, tx, order)
 	switch {
 	case err != nil:
-		return "", err
+		return disposition{}, err
 	case !purpose.valid() || !isPublicID(payment, "pay"):
-		return "its metadata names no payment", nil
+		return orphanBecause("its metadata names no payment"), nil
 	case purpose != Tip && pi.Amount > balance.Amount:
-		return "it exceeds the order's balance", nil
+		return orphanBecause("it exceeds the order's balance"), nil
 	}
-	return "", createAdditionalCharge(ctx, tx, c.ops, order, ChargeRequest{
+	return disposition{action: leaveToCharge}, createAdditionalCharge(ctx, tx, c.ops, order, ChargeRequest{
 		ID: payment, Purpose: purpose, Amount: pi.Amount, Actor: actorRecovery, Source: opstore.SourceReconcile,
 	})
 }

@@ -56,12 +56,12 @@ func (c *Comparer) readFunds(ctx context.Context, pi *sdk.PaymentIntent) (f fund
 }
 
 // recordFunds is the only function that opens an orphan, or resolves it as returned, from what Stripe shows. It returns
-// the orphan's new state. orphanNote says why no order can take the payment. If it is empty, an existing orphan is
-// updated, but no new one is opened. The PaymentIntent must have a row in unclaimed_intents.
+// the orphan's new state. It updates an existing orphan whatever the disposition d, but opens a new orphan only for
+// makeOrphan. The PaymentIntent must have a row in unclaimed_intents.
 //
 // Reads can overlap and commit in any order, so the read that began last wins. That is enough, because each change at
 // Stripe is followed by a sync, whose read begins after the change.
-func recordFunds(ctx context.Context, tx pgx.Tx, f funds, orphanNote string) (OrphanState, error) {
+func recordFunds(ctx context.Context, tx pgx.Tx, f funds, d disposition) (OrphanState, error) {
 	pi := f.intent
 	before, err := lockOrphan(ctx, tx, pi.ID)
 	if err != nil || before.State == OrphanAdopted {
@@ -91,8 +91,8 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, orphanNote string) (Or
 		if newDispute || f.held != before.Held.Amount {
 			return OrphanSettled, warnIfSettled(ctx, tx, pi.ID)
 		}
-	case f.held > 0 && (before.State != OrphanNone || orphanNote != ""):
-		return OrphanOpen, markOrphanOpen(ctx, tx, pi, orphanNote)
+	case f.held > 0 && (before.State != OrphanNone || d.action == makeOrphan):
+		return OrphanOpen, markOrphanOpen(ctx, tx, pi, d.note)
 	case f.held == 0 && before.State == OrphanOpen:
 		_, err := tx.Exec(ctx, `UPDATE unclaimed_intents SET finalized_at = read_at WHERE provider_ref = $1`, pi.ID)
 		if err != nil {

@@ -95,7 +95,7 @@ func (s *Service) returnOrphan(ctx context.Context, op *once.Op, p returnParams)
 	// Our refund's success does not show that nothing is left, because an earlier partial refund may have failed.
 	left, err := s.comparer.readFunds(ctx, intent)
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
-		_, err := recordFunds(ctx, tx, left, "")
+		_, err := recordFunds(ctx, tx, left, disposition{action: updateFunds})
 		return err
 	})
 	return nil, oncestripe.Decide(op, err)

@@ -62,14 +62,44 @@ func awaitCharge(charge Charge, intent string) error {
 	return nil
 }
 
-// compareUnrecorded leaves a PaymentIntent without a payment to a charge, or records it as an orphan. pi may be an
-// outdated copy. charge has checkpointed the PaymentIntent, or is the zero value.
-func (c *Comparer) compareUnrecorded(ctx context.Context, pi *sdk.PaymentIntent, charge Charge) (Finding, error) {
-	claimed, mismatched := charge.OpKey != "", charge.Reason == ReasonAmountMismatch
+// A disposition says what becomes of a PaymentIntent that has no payment.
+type disposition struct {
+	action unrecordedAction
+	note   string // for makeOrphan: why no order can take the payment
+}
 
-	// Save the PaymentIntent before reading its funds. From then on, its events are recognized without metadata, and
-	// its payment's charge will sync it again when it ends.
-	if !claimed || stripe.Funded(pi) {
+type unrecordedAction int
+
+const (
+	updateFunds   unrecordedAction = iota // no charge can take it, but it does not become a new orphan
+	leaveToCharge                         // an unfinished charge will deal with it
+	seekAdoption                          // its order may take it; see requestAdoption
+	makeOrphan                            // it is an orphan for as long as it holds money
+)
+
+func orphanBecause(note string) disposition { return disposition{makeOrphan, note} }
+
+// decideUnrecorded chooses a PaymentIntent's disposition. pi and charge are as for compareUnrecorded.
+func decideUnrecorded(pi *sdk.PaymentIntent, charge Charge, orphan OrphanState) disposition {
+	claimed, mismatched := charge.OpKey != "", charge.Reason == ReasonAmountMismatch
+	switch {
+	// A charge that is stuck on a wrong amount waits for an operator. A settlement is the operator's answer.
+	case claimed && charge.Outcome == "" && (!mismatched || orphan == OrphanSettled):
+		return disposition{action: leaveToCharge}
+	case mismatched, orphan == OrphanSettled, !stripe.Funded(pi):
+		return disposition{action: updateFunds}
+	case claimed:
+		return orphanBecause(fmt.Sprintf("its charge is recorded as %s", charge.Outcome))
+	}
+	return disposition{action: seekAdoption}
+}
+
+// compareUnrecorded decides what becomes of a PaymentIntent that has no payment, and carries that out. pi may be an
+// outdated copy. charge is the charge that has checkpointed the PaymentIntent, or the zero value if none has.
+func (c *Comparer) compareUnrecorded(ctx context.Context, pi *sdk.PaymentIntent, charge Charge) (Finding, error) {
+	// Save the PaymentIntent before reading its funds, so that no later change is missed. The saved row lets us
+	// recognize events that lack our metadata, and makes the payment's charge request another sync when it ends.
+	if charge.OpKey == "" || stripe.Funded(pi) {
 		if err := saveUnclaimed(ctx, c.pool, pi); err != nil {
 			return FindingNone, err
 		}
@@ -82,43 +112,51 @@ func (c *Comparer) compareUnrecorded(ctx context.Context, pi *sdk.PaymentIntent,
 		return FindingNone, err
 	}
 
-	finding, orphanNote := FindingNone, ""
+	d := decideUnrecorded(pi, charge, orphan.State)
+	switch d.action {
+	case leaveToCharge:
+		err = c.wake(ctx, charge, pi)
+	case seekAdoption:
+		d, err = c.requestAdoption(ctx, pi)
+	}
 	switch {
-	case claimed && charge.Outcome == "" && (!mismatched || orphan.State == OrphanSettled):
-		finding, err = FindingStale, c.wake(ctx, charge, pi)
-	case mismatched, orphan.State == OrphanSettled, !stripe.Funded(pi): // no charge can adopt it
-	case claimed:
-		orphanNote = fmt.Sprintf("its charge is recorded as %s", charge.Outcome)
-	default:
-		if orphanNote, err = c.requestAdoption(ctx, pi); orphanNote == "" {
-			finding = FindingStale
-		}
+	case err != nil:
+		return FindingNone, err
+	case d.action == leaveToCharge && orphan.State == OrphanNone:
+		// The charge reads the funds itself. An existing orphan must still be updated below, because the orphan's
+		// state decides whether the charge may adopt it.
+		return FindingStale, nil
+	case orphan.Intent == "": // not saved above: the PaymentIntent belongs to a charge, and was canceled
+		return FindingNone, nil
 	}
-	if err != nil || orphan.Intent == "" { // without a row, it is a charge's own PaymentIntent and was canceled
-		return finding, err
-	}
-	// A charge that will record the payment reads the funds itself. An existing orphan is updated even then, because
-	// its state decides whether the charge may adopt it.
-	if finding == FindingStale && orphan.State == OrphanNone {
-		return finding, nil
-	}
+	return c.syncFunds(ctx, pi, charge, d)
+}
 
+// syncFunds reads what a PaymentIntent without a payment holds, and opens, updates or resolves its orphan.
+func (c *Comparer) syncFunds(
+	ctx context.Context, pi *sdk.PaymentIntent, charge Charge, d disposition,
+) (Finding, error) {
 	funds, err := c.readFunds(ctx, pi)
 	if err != nil {
 		return FindingNone, err
 	}
 	var state OrphanState
 	err = postgres.InTx(ctx, c.pool, func(tx pgx.Tx) (err error) {
-		if state, err = recordFunds(ctx, tx, funds, orphanNote); err != nil || charge.Outcome == "" {
+		if state, err = recordFunds(ctx, tx, funds, d); err != nil || charge.Outcome == "" {
 			return err
 		}
 		return resolveReview(ctx, tx, pi.ID) // the charge has ended, so any money that is left is an orphan
 	})
-	if err != nil || state != OrphanOpen || orphanNote == "" {
-		return finding, err
+	switch {
+	case err != nil:
+		return FindingNone, err
+	case d.action == leaveToCharge:
+		return FindingStale, nil
+	case d.action == makeOrphan && state == OrphanOpen:
+		c.log.ErrorContext(ctx, "orphan payment", "payment_intent", pi.ID, "note", d.note)
+		return FindingOrphan, nil
 	}
-	c.log.ErrorContext(ctx, "orphan payment", "payment_intent", pi.ID, "note", orphanNote)
-	return FindingOrphan, nil
+	return FindingNone, nil
 }
 
 // RecheckOrphan compares an orphan with Stripe again, and reports whether it is no longer open.
