@@ -19,8 +19,9 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// awaitInitialPayment delays the adoption of an additional charge until its order is paid, which after a restore may
-// take another adoption. If an operator gives up on that, the payment becomes an orphan.
+// awaitInitialPayment makes an additional charge, such as a tip, wait until its order is paid. After a restore, Stripe
+// can have both payments while the order has yet to adopt the initial one. If an operator abandons the waiting charge,
+// the additional payment becomes an orphan.
 func (s *Service) awaitInitialPayment(ctx context.Context, op *once.Op, p ChargeParams) error {
 	order, err := orders.Get(ctx, s.pool, p.OrderID)
 	switch {
@@ -57,9 +58,11 @@ func wakeAdditionalCharges(ctx context.Context, tx pgx.Tx, orderID int64) error 
 	return nil
 }
 
-// catchUp accounts for what happened to a PaymentIntent while it had no payment record: reconciliation may have
-// flagged it, and it may have been captured, refunded or disputed, and additional charges may be waiting for it.
-// Call it before inserting the payment, after which any orphan counts as adopted.
+// catchUp handles what happened while a PaymentIntent had no payment row. It closes the PaymentIntent's orphan and
+// review, wakes the order's additional charges, and requests syncs for any capture, refund or dispute.
+//
+// Call it before inserting the payment. Once the payment exists, the orphan's state reads as adopted, which would hide
+// a return or a settlement.
 func catchUp(
 	ctx context.Context, tx pgx.Tx, p ChargeParams, charged oncestripe.ChargeDetails, intent *sdk.PaymentIntent,
 ) error {
@@ -75,8 +78,9 @@ func catchUp(
 		}
 	}
 
-	// The charge read an adopted PaymentIntent before it checkpointed the ID. Until the checkpoint, an event without
-	// our metadata may have been ignored, so everything is read again. Otherwise intent shows what needs a sync.
+	// A charge that adopts a PaymentIntent reads it first, and checkpoints its ID afterward. In between, an event
+	// without our metadata is not recognized, and is ignored. An adoption therefore requests every sync. Any other
+	// charge has missed no event, so it requests only the syncs that its copy of the PaymentIntent calls for.
 	charge := stripe.LatestCharge(intent)
 	var topics []outbox.Topic
 	if p.Capture == CaptureManual && (charged.Adopted || isFinal(intent)) {
@@ -96,11 +100,13 @@ func catchUp(
 	return nil
 }
 
-// handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount. It never pays the
-// order. Once all of it has been refunded in Stripe, or it is settled, the next run ends the attempt.
+// handleMismatch opens a review for a PaymentIntent that captured or authorized the wrong amount, and marks the charge
+// stuck. Such a PaymentIntent never pays for the order. Once an operator has refunded it in Stripe or settled it, the
+// charge's next run ends the attempt.
 func (s *Service) handleMismatch(ctx context.Context, op *once.Op, p ChargeParams, intent *sdk.PaymentIntent) error {
-	// An undo may have passed CheckUndo before this charge checkpointed the PaymentIntent. The lock waits for that
-	// undo, so that the charge does not fail for a settlement that is being withdrawn.
+	// An operator may be undoing the orphan's settlement right now, having passed CheckUndo before this charge
+	// checkpointed the PaymentIntent. Locking the orphan waits for the undo to commit. Without the lock, the charge
+	// could fail because of a settlement that is being withdrawn.
 	var orphan OrphanPayment
 	err := postgres.InTx(ctx, s.pool, func(tx pgx.Tx) (err error) {
 		orphan, err = lockOrphan(ctx, tx, intent.ID)

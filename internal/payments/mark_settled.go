@@ -13,13 +13,14 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// This file has Mark as settled. settlement.go reads and undoes settlements, and has their later consequences.
+// This file creates settlements, which the dashboard calls Mark as settled. settlement.go reads and undoes them, and
+// has the checks that other actions make for them.
 
 // Unsettled is what an operator can mark as settled on one PaymentIntent: its orphan or its debt, and its reviews.
 type Unsettled struct {
 	PaymentIntent string
-	OrderID       int64       // 0 if it has no order
-	Orphan        bool        // it has no payment
+	OrderID       int64       // 0 if the PaymentIntent has no order
+	Orphan        bool        // the PaymentIntent has no payment row
 	Owed          money.Money // zero if a payment has only reviews
 	Held          money.Money // the most that can be recorded as repaid; zero if Owed is
 	Amount        money.Money // Owed plus the amounts under review, which is positive; see AtStake
@@ -30,7 +31,7 @@ type Unsettled struct {
 
 	paymentID     int64
 	orderPublicID string
-	attempt       int // number of the latest attempt at the payment that an orphan names
+	attempt       int // for an orphan: the latest attempt at the payment in the orphan's metadata
 }
 
 // AtStake returns the amount that decides who must approve a settlement with the given repayment, in minor units. A
@@ -98,8 +99,11 @@ func LockUnsettled(ctx context.Context, tx pgx.Tx, intent string) (Unsettled, er
 	return FindUnsettled(ctx, tx, intent)
 }
 
-// lockIntent locks whichever of these a PaymentIntent has, in this order: its orphan, which holds off Return and
-// adoption; its order's payments, which holds off Refund; and its order, which holds off another card.
+// lockIntent takes these locks for a PaymentIntent, in order, and skips the rows that do not exist:
+//
+//  1. The orphan, which holds off Return and adoption.
+//  2. The order's payments, which holds off Refund.
+//  3. The order, which holds off an attempt with another card.
 func lockIntent(ctx context.Context, tx pgx.Tx, intent string) error {
 	orphan, err := lockOrphan(ctx, tx, intent)
 	if err != nil {
@@ -123,8 +127,8 @@ func lockIntent(ctx context.Context, tx pgx.Tx, intent string) error {
 	return err
 }
 
-// FindUnsettled returns what can be settled on a PaymentIntent. It returns a Conflict if there is nothing, during a
-// charge, return or refund, and for an uncaptured orphan.
+// FindUnsettled returns what can be settled on a PaymentIntent. It returns a Conflict if there is nothing to settle, if
+// a charge, return or refund is in progress, or if the PaymentIntent is an uncaptured orphan.
 func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsettled, err error) {
 	u.PaymentIntent = intent
 	u.Reviews, err = collectRows(ctx, db, "reading the reviews of "+intent, pgx.RowToStructByPos[Review],
@@ -150,7 +154,8 @@ func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsett
 			intent)
 	}
 
-	// Counting the settlements keeps an old form from being accepted again when the same amount is owed once more.
+	// After a settlement, the same amount can be owed again, as after an undo. Version includes the number of
+	// settlements, so that the form of the first settlement is then refused.
 	var settlements, disputes int
 	err = db.QueryRow(ctx, `
 		SELECT (SELECT count(*) FROM settlements WHERE provider_ref = $1), count(*),
@@ -202,8 +207,8 @@ func (u *Unsettled) readPayment(ctx context.Context, db postgres.DB, p Payment) 
 	return err
 }
 
-// readOrphan also accepts a PaymentIntent whose charge is stuck on its wrong amount. If the card takes no refund,
-// settling is the only way to end that charge.
+// readOrphan fills in u for an open orphan. It also accepts a PaymentIntent with a wrong amount, which has a review and
+// a stuck charge but is not an orphan yet. If the card takes no refund, only a settlement can end the charge.
 func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 	orphan, err := getOrphan(ctx, db, u.PaymentIntent)
 	if err != nil {
@@ -211,7 +216,7 @@ func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 	}
 	u.Orphan, u.Owed, u.orderPublicID = true, orphan.Held, orphan.OrderPublicID
 	if orphan.State == OrphanNone && len(u.Reviews) > 0 {
-		if orphan.Held.Amount == 0 { // or its funds have not been read yet
+		if orphan.Held.Amount == 0 { // Held is also zero until a sync has read the funds
 			return apperr.New(apperr.Conflict,
 				"Payment %s is not known to hold any money. Choose Check status on its charge.", u.PaymentIntent)
 		}
@@ -255,7 +260,7 @@ func (u Unsettled) reviewed() (ids []string) {
 	return ids
 }
 
-// insertSettlement also closes u's reviews. A trigger ends its debt.
+// insertSettlement stores a settlement and closes u's reviews. A trigger on the table ends the payment's debt.
 func insertSettlement(ctx context.Context, tx pgx.Tx, u Unsettled, r SettleRequest) (id int64, err error) {
 	err = tx.QueryRow(ctx, `
 		WITH settlement AS (
@@ -278,8 +283,8 @@ func insertSettlement(ctx context.Context, tx pgx.Tx, u Unsettled, r SettleReque
 	return id, nil
 }
 
-// markOrphanSettled closes an orphan. A PaymentIntent with a wrong amount becomes an orphan only now, and the sync that
-// is requested for it resumes its stuck charge.
+// markOrphanSettled closes an orphan. A PaymentIntent with a wrong amount is not an orphan yet, so its row gets an
+// orphan's columns here. Its charge is stuck, and the requested sync resumes the charge so that it can end.
 func markOrphanSettled(ctx context.Context, tx pgx.Tx, u Unsettled) error {
 	_, err := tx.Exec(ctx, `
 		UPDATE unclaimed_intents

@@ -28,8 +28,8 @@ const (
 	OrphanSettled  OrphanState = "settled"  // an operator has stated that nothing is owed
 )
 
-// orphanState is the OrphanState of the row u of unclaimed_intents. It is derived and not stored, because 0.5.0 writes
-// only note and finalized_at.
+// orphanState is the OrphanState of the row u of unclaimed_intents. The state is derived and not stored, so that it
+// cannot drift from the payments and settlements that decide it.
 const orphanState = `CASE
 	WHEN u.note IS NULL THEN ''
 	WHEN EXISTS (SELECT FROM payments WHERE provider_ref = u.provider_ref OFFSET 0) THEN 'adopted'
@@ -50,7 +50,7 @@ type OrphanPayment struct {
 	OrderPublicID string // likewise
 	State         OrphanState
 	Amount        money.Money // captured or authorized
-	Held          money.Money // the part of Amount that has not been refunded, or lost in a dispute
+	Held          money.Money // the part of Amount that has been neither refunded nor lost in a dispute
 	Contested     money.Money // taken by open chargebacks; Held includes it, because winning brings it back
 	Uncaptured    bool
 	Disputed      bool      // it has an open chargeback or inquiry
@@ -65,7 +65,8 @@ func (o OrphanPayment) Available() money.Money {
 	return money.Money{Amount: max(o.Held.Amount-o.Contested.Amount, 0), Currency: o.Held.Currency}
 }
 
-// selectOrphans has defaults for a row that is not an orphan, and for one that 0.5.0 wrote.
+// selectOrphans supplies defaults for NULL columns. Most are NULL until a PaymentIntent becomes an orphan, and 0.5.0
+// never sets held or uncaptured.
 var selectOrphans = `
 	SELECT provider_ref, payment, order_public_id, ` + orphanState + `,
 		(coalesce(amount, 0), coalesce(currency, '')), (coalesce(held, amount, 0), coalesce(currency, '')),
@@ -80,8 +81,8 @@ var selectOrphans = `
 	FROM unclaimed_intents u
 	WHERE `
 
-// OrphanPayments returns the open orphans, newest first by SeenAt. An order has those that name it, such as a
-// duplicate payment.
+// OrphanPayments returns the open orphans, newest first by SeenAt. f.OrderID selects the orphans whose metadata names
+// the order, such as a duplicate payment.
 func OrphanPayments(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]OrphanPayment, error) {
 	return collectRows(ctx, db, "listing orphans", pgx.RowToStructByPos[OrphanPayment], selectOrphans+isOpenOrphan+`
 			AND (@order::bigint = 0
@@ -113,8 +114,9 @@ func getOrphan(ctx context.Context, db postgres.DB, intent string) (OrphanPaymen
 	return orphan, err
 }
 
-// lockOrphan locks a row and then reads it like getOrphan. A single statement would miss the payment or settlement of
-// the transaction for which it has waited.
+// lockOrphan locks a row and then reads it like getOrphan. The read is a second statement, because a statement sees
+// only what had committed when it began. It would miss a payment or settlement that the lock's previous holder has
+// added.
 func lockOrphan(ctx context.Context, tx pgx.Tx, intent string) (OrphanPayment, error) {
 	tag, err := tx.Exec(ctx, `SELECT FROM unclaimed_intents WHERE provider_ref = $1 FOR UPDATE`, intent)
 	if err != nil {
@@ -142,8 +144,9 @@ func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_
 		ORDER BY array_position('{open,settled,returned}', state)`, orderPublicID))
 }
 
-// adoptOrphan resolves a PaymentIntent's orphan, if it has one, in the transaction that records its payment. Its error
-// makes the charge wait or fail if the orphan is not open to adoption. intent is what the charge has read.
+// adoptOrphan closes a PaymentIntent's orphan, if there is one, in the transaction that records the payment. If the
+// orphan is settled, returned or being returned, the error makes the charge fail or wait. intent is the charge's copy
+// of the PaymentIntent.
 func adoptOrphan(ctx context.Context, tx pgx.Tx, intent *sdk.PaymentIntent) error {
 	orphan, err := lockOrphan(ctx, tx, intent.ID)
 	if err != nil || orphan.Intent == "" {
@@ -167,12 +170,13 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent *sdk.PaymentIntent) erro
 			Code: "payment_returned", Detail: "an operator returned the payment while it had no order",
 		})
 	case orphan.State == OrphanReturned:
-		// Either the charge read Stripe before the return, or the refund has failed and its sync has yet to reopen the
-		// orphan. Failing now would ask the customer to pay again, and the next attempt would find this PaymentIntent.
+		// The orphan is returned, but the charge's copy shows no refund. Either the copy is older than the return, or
+		// the refund has failed and a sync has yet to reopen the orphan. In the second case the shop still has the
+		// money, so failing the charge would wrongly ask the customer to pay again.
 		return wait("the payment is recorded as returned, but Stripe did not show that; run shop reconcile --all")
 	}
 
-	// The sync that follows the adoption records the disputes as the payment's.
+	// Delete the orphan's disputes. The sync that follows the adoption records them again, as disputes of the payment.
 	_, err = tx.Exec(ctx, `
 		WITH moved AS (DELETE FROM orphan_disputes WHERE payment_intent = $1)
 		UPDATE unclaimed_intents

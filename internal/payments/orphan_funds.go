@@ -16,7 +16,7 @@ import (
 // funds is what one read of Stripe has shown of a PaymentIntent's money.
 type funds struct {
 	intent   *sdk.PaymentIntent
-	held     int64 // authorized, or captured and neither refunded nor charged back; in minor units
+	held     int64 // authorized, or captured and neither refunded nor lost in a dispute; in minor units
 	disputes []*sdk.Dispute
 	failure  refundFailure // of the latest refund
 	readAt   time.Time     // the database's clock before the first request
@@ -69,7 +69,8 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, d disposition) (Orphan
 	}
 	uncaptured := pi.Status == sdk.PaymentIntentStatusRequiresCapture
 
-	// When 0.5.0 resolves an orphan, finalized_at is the only record of its read.
+	// Store this read unless a later read is stored already. 0.5.0 sets no read_at, so for a returned orphan,
+	// finalized_at also counts as the time of a read.
 	tag, err := tx.Exec(ctx, `
 		UPDATE unclaimed_intents
 		SET read_at = $2, held = $3, uncaptured = $4, refund_failure_code = $6
@@ -103,7 +104,7 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, d disposition) (Orphan
 	return before.State, nil
 }
 
-// markOrphanOpen opens or reopens an orphan. An empty note keeps the one that it has.
+// markOrphanOpen opens or reopens an orphan. If note is empty, the orphan keeps its current note.
 func markOrphanOpen(ctx context.Context, tx pgx.Tx, pi *sdk.PaymentIntent, note string) error {
 	if note != "" && pi.Status == sdk.PaymentIntentStatusRequiresCapture {
 		note += " (uncaptured)"

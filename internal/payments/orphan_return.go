@@ -28,7 +28,8 @@ func unfinishedReturn(ctx context.Context, db postgres.DB, intent string) (once.
 	return "", err
 }
 
-// returnParams have no amount. A return refunds whatever is left, so even under a new key it cannot pay out twice.
+// returnParams have no amount. A return refunds whatever is left, so a second return cannot pay the customer twice,
+// even under a new idempotency key.
 type returnParams struct {
 	PaymentIntent string `json:"payment_intent"`
 	ID            string `json:"id"`
@@ -62,8 +63,8 @@ func checkReturnable(ctx context.Context, tx pgx.Tx, intent string, key once.Key
 			"Payment %s has already been returned, settled or matched to an order.", intent)
 	}
 
-	// The orphan may have been recorded while its order was being retried. A charge that is not visible here has
-	// yet to call adoptOrphan, which will see this return.
+	// The orphan's order may have been resent, so refuse if a charge may take the payment or has taken it. A charge
+	// that starts after this check is safe: adoptOrphan waits for our lock, and then sees the return.
 	charge, found, err := chargeOf(ctx, tx, intent, orphan.OrderPublicID, orphan.Payment)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ type Review struct {
 	Received      money.Money // according to Stripe
 	Note          string
 	FoundAt       time.Time
-	PaymentIntent string // which the review concerns; set when it is read
+	PaymentIntent string // of the payment or refund; set by queries, and ignored by insertReview
 }
 
 // isOpenReview also tests settlement_id, because 0.5.0 clears the finalized_at of a settled review.
@@ -49,7 +49,8 @@ func Reviews(ctx context.Context, db postgres.DB, f ExceptionFilter) ([]Review, 
 		LIMIT @limit`, f.args())
 }
 
-// insertReview opens or reopens the review of a Stripe object. It reports false if that review has been settled.
+// insertReview opens or reopens the review of a Stripe object. If an operator has settled the review, insertReview
+// changes nothing and reports false.
 func insertReview(ctx context.Context, db postgres.DB, r Review) (open bool, _ error) {
 	tag, err := db.Exec(ctx, `
 		INSERT INTO payment_reviews AS v (provider_ref, order_id, op_key,
@@ -78,7 +79,8 @@ func resolveReview(ctx context.Context, db postgres.DB, ref string) error {
 	return nil
 }
 
-// reportMismatch returns FindingMismatch, unless the review has been settled.
+// reportMismatch opens a review, logs it and returns FindingMismatch. If an operator has settled the review, the result
+// is FindingNone.
 func (c *Comparer) reportMismatch(ctx context.Context, r Review) (Finding, error) {
 	if open, err := insertReview(ctx, c.pool, r); err != nil || !open {
 		return FindingNone, err
@@ -88,8 +90,9 @@ func (c *Comparer) reportMismatch(ctx context.Context, r Review) (Finding, error
 	return FindingMismatch, nil
 }
 
-// reviewDuplicate opens a review for a refund that has the metadata of one of our requests, but had to be imported
-// because that request has ended without it. Only a settlement, or the refund's failure, closes the review.
+// reviewDuplicate opens a review if remote is a duplicate refund. A duplicate has the metadata of one of our requests,
+// but the request has ended with another refund or with none. The duplicate was therefore imported like a refund made
+// in Stripe. Only a settlement, or the duplicate's failure, closes the review.
 func (c *Comparer) reviewDuplicate(ctx context.Context, payment Payment, remote *sdk.Refund) error {
 	key := stripe.OperationOf(remote)
 	original, found, err := queryRefund(ctx, c.pool, `r.op_key = $1`, key)
@@ -111,8 +114,9 @@ func (c *Comparer) reviewDuplicate(ctx context.Context, payment Payment, remote 
 	return err
 }
 
-// recordFailedDuplicate adds a closed review if a refund that is about to be imported is a duplicate that has already
-// failed. Nobody needs to see that review, but without it update_debt would count the duplicate as owed.
+// recordFailedDuplicate keeps a duplicate refund (see reviewDuplicate) from being owed if it has failed before we first
+// see it. update_debt recognizes a duplicate by its review, so this function adds a review that is already closed. Call
+// it before importing the refund.
 func recordFailedDuplicate(ctx context.Context, tx pgx.Tx, payment Payment, remote *sdk.Refund) error {
 	if !stripe.Unsuccessful(remote) {
 		return nil
@@ -132,8 +136,8 @@ func recordFailedDuplicate(ctx context.Context, tx pgx.Tx, payment Payment, remo
 	return nil
 }
 
-// RecheckReview resolves a review if our records now match Stripe's, if its charge ended without a payment, or if its
-// refund has failed.
+// RecheckReview resolves a review in three cases: our records now match Stripe's, the charge under review has ended
+// without a payment, or the refund under review has failed.
 func (c *Comparer) RecheckReview(ctx context.Context, r Review) (resolved bool, err error) {
 	var recordedAsFailed bool
 	err = c.pool.QueryRow(ctx, `

@@ -13,12 +13,12 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// This file handles news about a PaymentIntent of ours that has no payment row. Such news is never dropped: a charge
-// will read it from Stripe, or it is recorded on an orphan, or its sync is retried. See "Payment exceptions" in
-// docs/architecture.md.
+// This file handles changes at Stripe to a PaymentIntent of ours that has no payment row. Such a change is never
+// dropped. Either a charge will read the change from Stripe, or the change is recorded on an orphan, or the sync is
+// retried. See "Payment exceptions" in docs/architecture.md.
 
-// paymentToSync begins every sync. It returns the PaymentIntent's payment. If there is none, it carries out the whole
-// sync itself, and found is false.
+// paymentToSync begins every sync, and returns the PaymentIntent's payment. If there is no payment, paymentToSync
+// carries out the whole sync and returns false, so the caller has nothing left to do.
 func (s *Service) paymentToSync(ctx context.Context, intent string) (_ Payment, found bool, _ error) {
 	payment, found, err := PaymentByIntent(ctx, s.pool, intent)
 	if err != nil || found {
@@ -45,16 +45,17 @@ func (s *Service) syncUnrecorded(ctx context.Context, intent string) error {
 	if _, err := s.comparer.compareUnrecorded(ctx, pi, charge); err != nil || charge.Outcome != "" {
 		return err
 	}
-	// A run that began in the meantime may not know that the PaymentIntent was left to it.
+	// The charge may have started to run during this sync, too early to see the row that compareUnrecorded has saved.
+	// The charge would then end without requesting another sync, so check again whether to retry this one.
 	if charge, _, err = chargeByIntent(ctx, s.pool, intent); err != nil {
 		return err
 	}
 	return awaitCharge(charge, intent)
 }
 
-// awaitCharge returns ErrNotRecorded if a charge is running, or has just recorded the PaymentIntent. That run may have
-// read Stripe before the change that is being synced, so the sync must be repeated afterward. A charge that is not
-// running will read the change itself.
+// awaitCharge returns ErrNotRecorded if a charge is running, or has just recorded the PaymentIntent as its payment. The
+// charge may have read Stripe before the change that is being synced, so the sync must be repeated afterward. A charge
+// that is waiting needs no such care, because its next run reads the change.
 func awaitCharge(charge Charge, intent string) error {
 	if charge.Running || charge.Outcome == once.Succeeded && charge.PaymentIntent == intent {
 		return fmt.Errorf("syncing %s: %w", intent, ErrNotRecorded)
@@ -175,7 +176,7 @@ func (c *Comparer) RecheckOrphan(ctx context.Context, intent string) (resolved b
 	return orphan.State != OrphanOpen, err
 }
 
-// saveUnclaimed records a PaymentIntent for the payment in its metadata.
+// saveUnclaimed adds a PaymentIntent to unclaimed_intents, under the payment that the PaymentIntent's metadata names.
 func saveUnclaimed(ctx context.Context, db postgres.DB, pi *sdk.PaymentIntent) error {
 	_, err := db.Exec(ctx, `
 		INSERT INTO unclaimed_intents (payment, provider_ref)
@@ -195,8 +196,9 @@ func unclaimedIntents(ctx context.Context, db postgres.DB, payment string) ([]st
 		`SELECT provider_ref FROM unclaimed_intents WHERE payment = $1`, payment)
 }
 
-// syncUnclaimed requests a sync of the PaymentIntents that were left to a charge which is now ending. The one that it
-// has recorded gets the news that had to wait for its payment. Any other becomes an orphan if it has funds.
+// syncUnclaimed requests a sync of each PaymentIntent that was left to a charge. Call it when the charge ends. If the
+// charge has recorded the PaymentIntent as its payment, the sync imports the payment's refunds. Any other PaymentIntent
+// becomes an orphan if it holds money.
 func syncUnclaimed(ctx context.Context, tx pgx.Tx, intents []string) error {
 	for _, id := range intents {
 		if err := RequestSync(ctx, tx, TopicSyncIntent, SyncRequest{PaymentIntent: id}); err != nil {

@@ -233,8 +233,12 @@ func (a Approval) SettlementEffect() string {
 		repaid, a.Settlement.PaymentIntent)
 }
 
-// pendingSettlement returns why a PaymentIntent must not be refunded or returned, nor its order shipped, or "". A
-// request to settle it says that the customer already has the money or the goods. That remains so after it has expired.
+// pendingSettlement returns a refusal for the Refund, Return and Ship forms if a request to settle a PaymentIntent
+// awaits approval, and otherwise "". The request says that the customer already has the money or the goods, so it
+// counts even after it has expired.
+//
+// The condition is that of the view pending_settlements, with which package payments refuses the API and the CLI. This
+// query reads the table, because its message names the requester.
 func pendingSettlement(ctx context.Context, db postgres.DB, intentID string) (string, error) {
 	pending, err := queryAll[Approval](ctx, db, "the pending settlements of "+intentID, `
 		SELECT `+approvalColumns+`
