@@ -91,6 +91,35 @@ func TestAddedEffect(t *testing.T) {
 		s.run("verify", "--strict", "--inbox-url", s.inboxURL) // not even a second copy of a receipt
 	})
 
+	t.Run("can be awaited", func(t *testing.T) { testAwaitLabel(t, edited) })
+
+	t.Run("can be removed", func(t *testing.T) {
+		s := newShop(t)
+		env := slices.Clone(s.env)
+		c := s.configureLabels(edited)
+		s.start("--with-worker")
+		s.signIn("operator")
+		c.forbidden.Store(true)
+		open := s.orderParcel("open")
+		s.awaitOperation("shipping-label", open, "stuck")
+
+		s.env = append(s.env, "LABELS_SINCE=9999-01-01T00:00:00Z")
+		s.start("--with-worker")
+		c.forbidden.Store(false)
+		s.orderParcel("late")
+		page := s.labelPage(open)
+		require.Contains(t, string(s.body(s.browser.Get(s.url+"/admin/operations?kind=shipping-label"))), page)
+		s.act(page + "/actions/retry")
+		s.requireLabels(c, 2, "open")
+
+		s.binary, s.env = binary, env
+		s.start("--with-worker")
+		s.republishPaid(open)
+		s.requireLabels(c, 2, "open")
+		s.body(s.browser.Get(s.url + page))
+		s.run("verify")
+	})
+
 	t.Run("is found by Abandon, and leaves no address", func(t *testing.T) {
 		s := newShop(t)
 		c := s.configureLabels(edited)
@@ -138,6 +167,7 @@ func buildWithDocumentedEdits(t *testing.T) (binary string) {
 		require.NoError(t, os.WriteFile(replace[file], []byte(source), 0o600))
 	}
 	require.Len(t, replace, 2)
+	addVoidEffect(t, root, replace)
 
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	require.NoError(t, err)
