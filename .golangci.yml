@@ -30,6 +30,9 @@ linters:
       # Struct tags and URLs cannot be wrapped.
       - linters: [lll]
         source: 'help:"|^\s*// https?://'
+      # make rename writes a module path of any length into strings, doc links and go commands.
+      - linters: [lll]
+        source: '["\[][a-z0-9-]+\.[\w./-]+/("|cmd/|internal/)|^//\tgo (get|install|mod) '
 
 formatters:
   enable: [gofmt]

@@ -10,15 +10,13 @@ fail() {
 }
 
 VERSION=${1:-}
-MODULE=${2:-$(sed -n 's/^module //p' go.mod)}
-export VERSION MODULE
+export VERSION
 number=${VERSION#v}
 tags="$VERSION once/$VERSION once/onceriver/$VERSION"
 
 # From v2 on, Go requires the major version in every module path.
 perl -e 'exit($ENV{VERSION} !~ /\Av[01](\.(0|[1-9][0-9]*)){2}\z/)' ||
 	fail "\"$VERSION\" is not of the form v0.N.N or v1.N.N. Example: make release VERSION=v0.6.0"
-[ "$MODULE" != shop ] || fail "the first release needs the repository's address, such as MODULE=github.com/acme/shop"
 [ -e .git ] || fail "this directory is not the root of a Git repository"
 changes=$(git status --porcelain --untracked-files=normal)
 [ -z "$changes" ] || fail "commit or remove these changes first:
@@ -29,6 +27,8 @@ done
 grep -qxF "const version = \"$number\"" internal/cli/run.go || fail "the version in internal/cli/run.go is not $number"
 grep -qxE "## $number - [0-9]{4}-[0-9]{2}-[0-9]{2}" CHANGELOG.md ||
 	fail "CHANGELOG.md needs a heading such as \"## $number - $(date +%F)\""
+MODULE=$(sh scripts/module-path.sh "${2:-}")
+export MODULE
 
 # Edit a clone, so that a step that fails leaves the checkout unchanged.
 checkout=$PWD
@@ -74,7 +74,7 @@ git diff-files --patch >"$work/patch"
 cd "$checkout"
 [ ! -s "$work/patch" ] || git apply --whitespace=nowarn "$work/patch"
 
-echo "Prepared $MODULE $VERSION. Review it with git diff, and run make verify test. To publish it, run:"
+echo "Prepared $MODULE $VERSION. Review it with git diff, and run make lint verify test. To publish it, run:"
 echo
 echo "  git commit --all --allow-empty -m 'release: $VERSION' &&"
 for tag in $tags; do

@@ -1,9 +1,12 @@
 package scripts
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,6 +28,8 @@ func newRepository(t *testing.T) repository {
 	for _, file := range []string{
 		"scripts/release.sh", "scripts/rename.sh", ".github/dependabot.yml", "CONTRIBUTING.md", "go.mod",
 		"once/go.mod", "once/README.md", "once/onceriver/go.mod", "once/onceriver/doc.go",
+		"scripts/module-path.sh", ".golangci.yml", "internal/arch_test.go", "internal/outbox/outbox.go",
+		"internal/dev/testutil/binarytest/binary.go",
 	} {
 		content, err := os.ReadFile(filepath.Join("..", file))
 		require.NoError(t, err)
@@ -98,5 +103,69 @@ func TestRelease_UpdatesRequirementsAndSetupText(t *testing.T) {
 		text := r.run("cat " + file)
 		require.Contains(t, text, want)
 		require.NotRegexp(t, `module is not published| -replace `, text)
+	}
+}
+
+func TestRelease_ChoosesTheModulePath(t *testing.T) {
+	const (
+		path    = "example.com/Acme/store"
+		origin  = "https://" + path
+		other   = "go.example.com/store"
+		refused = ""
+	)
+	dir := newRepository(t).dir
+	for _, tc := range []struct {
+		name, origin, current, explicit, want string
+		warns                                 bool
+	}{
+		{name: "https", origin: origin, want: path},
+		{name: "credentials", origin: "https://ada:p@secret@" + path + ".git/", want: path},
+		{name: "ssh", origin: "ssh://git@Example.COM:2222/Acme/store.git", want: path},
+		{name: "scp", origin: "git@example.com:Acme/store.git", want: path},
+		{name: "scp without a user", origin: "example.com:/Acme/store/", want: path},
+		{name: "scp with a numeric owner", origin: "git@example.com:42/store", want: "example.com/42/store"},
+		{name: "ssh alias", origin: "git@work:Acme/store", want: refused},
+		{name: "local path", origin: "backup.d/store.git", want: refused},
+		{name: "file URL", origin: "file:///srv/store.git", want: refused},
+		{name: "no origin", want: refused},
+		{name: "explicit", origin: origin + ".git", explicit: path, want: path},
+		{name: "explicit with a local origin", origin: "/srv/store.git", explicit: path, want: path},
+		{name: "other case", origin: "https://secret@example.com/acme/store", explicit: path, want: path, warns: true},
+		{name: "with .git", origin: origin + ".git", explicit: path + ".git", want: path + ".git", warns: true},
+		{name: "later release", origin: origin, current: path, want: path},
+		{name: "later release without origin", current: path, want: path},
+		{name: "later release from elsewhere", origin: origin, current: other, want: other, warns: true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			r := repository{t, dir}
+			r.run("git config --remove-section remote.origin || true")
+			r.run("echo module " + cmp.Or(tc.current, "shop") + " >go.mod")
+			if tc.origin != "" {
+				r.run("git remote add origin " + tc.origin)
+			}
+			if tc.want == refused {
+				require.Contains(t, r.run("! sh scripts/module-path.sh"), "needs the repository's address")
+				return
+			}
+			output := r.run("sh scripts/module-path.sh " + tc.explicit + " >chosen")
+			require.Equal(t, tc.want+"\n", r.run("cat chosen"))
+			require.Equal(t, tc.warns, strings.Contains(output, "warning"), output)
+			require.NotContains(t, output, "secret")
+		})
+	}
+}
+
+func TestRelease_LongPathKeepsTheLineLengthRule(t *testing.T) {
+	r := newRepository(t)
+	path := "example.com/acme/" + strings.Repeat("x", 120)
+	r.run("sh scripts/release.sh v1.2.3 " + path)
+
+	exempt := `^import |^\t(\w+ )?"\S+"$` // the linter itself skips imports
+	rules := regexp.MustCompile(`\[lll\]\s+source: '(.*)'`)
+	for _, rule := range rules.FindAllStringSubmatch(r.run("cat .golangci.yml"), -1) {
+		exempt += "|" + rule[1]
+	}
+	for line := range strings.Lines(r.run("git grep -hF " + path + " '*.go'")) {
+		require.Regexp(t, exempt, strings.TrimSuffix(line, "\n"))
 	}
 }
