@@ -78,6 +78,48 @@ func TestDemo_StartsAfterInterruptedStartupAndOnBusyPort(t *testing.T) {
 	d.paidOrder(t)
 }
 
+func TestDemo_StopsIfAProcessExitsDuringStartup(t *testing.T) {
+	t.Parallel()
+	const fail = "echo bad setting >&2; exit 3"
+	d := newDemo(t)
+	stopPostgres := fmt.Sprintf(`kill -INT $(head -n 1 $(find -L %q -name postmaster.pid))`, d.data)
+	requireFailure := func(t *testing.T, want string, flags ...string) {
+		require.Error(t, d.start(flags...))
+		require.Error(t, d.exitErr)
+		require.Regexp(t, want, d.output())
+		require.NotRegexp(t, `\); restarting|deadline exceeded|context canceled`, d.output())
+		require.LessOrEqual(t, strings.Count(d.output(), "bad setting"), 1, "the output of an earlier run is shown")
+	}
+
+	// Each script runs before a shop command. The command cat never becomes ready.
+	for _, tc := range []struct{ name, script, want string }{
+		{"web", "web) " + fail, `web exited during startup \(exit status 3\).*\s+bad setting`},
+		{"status 0", "web) echo bad setting; exit", `web exited during startup \(exit status 0\)`},
+		{"worker before web is ready", "web) exec cat;; worker) " + fail, `worker(-2)? exited.*\s+bad setting`},
+		{"second worker", `worker) mkdir "$0.first" 2>&- || { ` + fail + "; }", `worker(-2)? exited.*\s+bad setting`},
+		{"postgres", "web) " + stopPostgres + "; exec cat", `(?s)postgres exited during startup.*fast shutdown`},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			defer func() { _ = d.stop() }()
+			wrapper := filepath.Join(t.TempDir(), "shop")
+			script := fmt.Sprintf("#!/bin/sh\ncase $1 in %s;; esac\nexec %q \"$@\"\n", tc.script, productionBinary)
+			require.NoError(t, os.WriteFile(wrapper, []byte(script), 0o700))
+			requireFailure(t, tc.want, "--binary", wrapper)
+		})
+	}
+
+	t.Run("simulator of a sandbox", func(t *testing.T) {
+		d = newDemo(t)
+		d.sandboxEnv = sandboxEnv(simtest.Stripe(t), "first")
+		require.NoError(t, d.start("--no-smoke"))
+		require.NoError(t, d.stop())
+		journal := filepath.Join(d.data, "mail.journal")
+		require.NoError(t, os.RemoveAll(journal))
+		require.NoError(t, os.Mkdir(journal, 0o700))
+		requireFailure(t, `(?s)mail-sim exited during startup.*is a directory`)
+	})
+}
+
 func TestDemo_RefusesDataDirectoryInUse(t *testing.T) {
 	t.Parallel()
 	d := sharedDemo(t)

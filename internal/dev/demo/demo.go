@@ -1,8 +1,9 @@
 // Package demo runs the whole shop on one machine without configuration.
 //
 // [Run] starts a private PostgreSQL server, the Stripe and mail simulators, a web server and two workers. Each is a
-// separate process and restarts when it is killed. Data is kept between runs. A demo without orders places
-// sample orders through the storefront. With a [Sandbox], a Stripe test account replaces the Stripe simulator.
+// separate process. A process that exits during startup stops the demo, and a process that exits later is restarted.
+// Data is kept between runs. A demo without orders places sample orders through the storefront. With a [Sandbox], a
+// Stripe test account replaces the Stripe simulator.
 package demo
 
 import (
@@ -43,6 +44,10 @@ type demo struct {
 	keys     keys
 	postgres *supervisor.Postgres
 
+	// startup is canceled when startup ends. Its cause is errStarted, or else the first failure.
+	startup    context.Context
+	endStartup context.CancelCauseFunc
+
 	smokeResult string // of a sandbox, for the banner
 
 	// The second worker takes over while the first is frozen.
@@ -74,7 +79,7 @@ func (d *demo) serve(ctx context.Context) error {
 	}
 
 	defer d.stopProcesses()
-	if err := d.startProcesses(ctx); err != nil {
+	if err := d.start(ctx); err != nil {
 		return err
 	}
 

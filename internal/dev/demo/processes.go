@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -24,6 +25,43 @@ const (
 	startTimeout = 2 * time.Minute
 	maxBusyPorts = 200
 )
+
+var errStarted = errors.New("the demo has started")
+
+// start runs startProcesses, but fails as soon as any process exits. The usual cause is a wrong setting, which a
+// restart would not fix.
+func (d *demo) start(ctx context.Context) error {
+	d.startup, d.endStartup = context.WithCancelCause(ctx)
+	postgresOutput := followLog(d.path("postgres/postgresql.log"))
+	go func() {
+		select {
+		case <-d.postgres.FirstExit():
+			d.endStartup(fmt.Errorf("postgres exited during startup. %s", postgresOutput()))
+		case <-d.startup.Done():
+		}
+	}()
+
+	d.endStartup(cmp.Or(d.startProcesses(d.startup), errStarted))
+	if err := context.Cause(d.startup); !errors.Is(err, errStarted) {
+		return err
+	}
+	return nil
+}
+
+// followLog returns a function that quotes what is appended to a log from now on, leaving out earlier runs.
+func followLog(path string) func() string {
+	var offset int
+	if info, err := os.Stat(path); err == nil {
+		offset = int(info.Size())
+	}
+	return func() string {
+		log, err := os.ReadFile(path)
+		if err != nil {
+			return fmt.Sprintf("Cannot read its output: %v", err)
+		}
+		return fmt.Sprintf("Its output, from %s:\n%s", path, bytes.TrimSpace(log[min(offset, len(log)):]))
+	}
+}
 
 // startProcesses migrates the database and returns when the shop can take orders.
 func (d *demo) startProcesses(ctx context.Context) error {
@@ -59,13 +97,12 @@ func (d *demo) startProcesses(ctx context.Context) error {
 	d.web.Start("web", append(d.webEnv(), "SHOP_ADDR=fd:3")...)
 	workerEnv := append(d.shopEnv(), "SHOP_WORKER_ADDR=fd:3")
 	d.worker.Start("worker", workerEnv...)
-	for _, p := range append(listeners, d.worker) {
+	d.worker2.Start("worker", workerEnv...)
+	for _, p := range append(listeners, d.worker, d.worker2) {
 		if err := p.WaitReady(ctx, startTimeout); err != nil {
 			return err
 		}
 	}
-
-	d.worker2.Start("worker", workerEnv...) // last, so that it does not slow down startup
 	return nil
 }
 
@@ -78,13 +115,21 @@ func (d *demo) stopProcesses() {
 func (d *demo) shopBinary() string { return cmp.Or(d.Production, d.Executable) }
 
 func (d *demo) newProcess(name string) *supervisor.Process {
-	return &supervisor.Process{
+	p := &supervisor.Process{
 		Name: name, Executable: d.shopBinary(), LogDir: d.path("logs"),
 		StopTimeout: 2 * time.Second, MaxRestartDelay: 5 * time.Second,
-		OnExit: func(err error) {
-			fmt.Fprintf(d.Out, "  %s exited (%v); restarting\n", name, cmp.Or(err, errors.New("exit status 0")))
-		},
 	}
+	output := followLog(p.LogFile())
+	p.OnExit = func(err error) {
+		err = cmp.Or(err, errors.New("exit status 0"))
+		if d.startup.Err() == nil {
+			d.endStartup(fmt.Errorf("%s exited during startup (%v). %s", name, err, output()))
+		}
+		if errors.Is(context.Cause(d.startup), errStarted) {
+			fmt.Fprintf(d.Out, "  %s exited (%v); restarting\n", name, err)
+		}
+	}
+	return p
 }
 
 // reservePorts gives each process the next free port, starting at Addr.

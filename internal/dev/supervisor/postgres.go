@@ -22,6 +22,8 @@ type Postgres struct {
 	cancel   context.CancelFunc
 	stopped  chan struct{}
 	cluster  *localpg.Cluster // owned by supervise until stopped is closed
+
+	firstExit <-chan struct{}
 }
 
 // Shutdowns lists the ways to stop the server. None of them loses a commit.
@@ -44,7 +46,7 @@ func StartPostgres(ctx context.Context, config localpg.Config, out io.Writer) (*
 	superviseCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	p := &Postgres{
 		url: cluster.URL(databaseName), dir: cluster.Dir(),
-		cluster: cluster, cancel: cancel, stopped: make(chan struct{}),
+		cluster: cluster, cancel: cancel, stopped: make(chan struct{}), firstExit: cluster.Done(),
 	}
 	go p.supervise(superviseCtx, config, out)
 
@@ -80,6 +82,9 @@ func (p *Postgres) supervise(ctx context.Context, config localpg.Config, out io.
 		}
 	}
 }
+
+// FirstExit is closed when the server exits for the first time.
+func (p *Postgres) FirstExit() <-chan struct{} { return p.firstExit }
 
 // Dir returns the location of the server's files, which can be outside the configured DataDir when running as root.
 func (p *Postgres) Dir() string { return p.dir }

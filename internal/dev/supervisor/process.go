@@ -64,7 +64,8 @@ func (p *Process) Addr(n int) string { return p.addrs[n] }
 // URL returns the process's HTTP origin.
 func (p *Process) URL() string { return "http://" + p.addrs[0] }
 
-func (p *Process) logFile() string { return filepath.Join(p.LogDir, p.Name+".log") }
+// LogFile returns the path of the file to which the command's output is appended.
+func (p *Process) LogFile() string { return filepath.Join(p.LogDir, p.Name+".log") }
 
 // Listen reserves a TCP address for the process. Call it before Start, first for the HTTP address.
 func (p *Process) Listen(addr string) error {
@@ -113,7 +114,7 @@ func (p *Process) Start(command string, env ...string) {
 }
 
 func (p *Process) runOnce(ctx context.Context, command string, env []string) error {
-	log, err := os.OpenFile(p.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	log, err := os.OpenFile(p.LogFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return fmt.Errorf("opening the log of %s: %w", p.Name, err)
 	}
@@ -192,7 +193,7 @@ func (p *Process) WaitReady(ctx context.Context, timeout time.Duration) error {
 			}
 		}
 	}
-	return fmt.Errorf("waiting for %s to become healthy (see %s): %w", p.Name, p.logFile(), err)
+	return fmt.Errorf("waiting for %s to become healthy (see %s): %w", p.Name, p.LogFile(), err)
 }
 
 // Suspend stops the processes concurrently and waits for them. They keep their addresses until resume restarts them.
