@@ -97,7 +97,7 @@ func (s *Events) ReceiveFrom(ctx context.Context, source string, e stripe.Event)
 
 // isRedundant reports whether e needs no sync and can be dropped, like all three events of an ordinary payment.
 func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) {
-	if e.Payment == "" || e.VersionMismatch() {
+	if e.Payment == "" {
 		return false, nil
 	}
 	switch e.Type {
@@ -131,11 +131,6 @@ func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error
 
 // store records e as an operation, in one transaction with the sync that it requests.
 func (s *Events) store(ctx context.Context, source string, e stripe.Event) (EventResult, error) {
-	if e.VersionMismatch() {
-		s.log.ErrorContext(ctx, "Stripe webhook endpoint uses the wrong API version",
-			"event", e.ID, "api_version", e.APIVersion, "expected", stripe.APIVersion)
-	}
-
 	run, err := events.RunTx(ctx, s.ops, e, &once.TxOptions{Source: source},
 		func(ctx context.Context, tx pgx.Tx, _ once.Key) (EventResult, error) {
 			result, err := s.apply(ctx, tx, e)
@@ -148,7 +143,7 @@ func (s *Events) store(ctx context.Context, source string, e stripe.Event) (Even
 		err = s.park(ctx, source, e)
 	}
 
-	// The event is parked already, or is a known one from an endpoint with another API version.
+	// The event is parked already, or has been stored in another API version.
 	if errors.Is(err, once.ErrInFlight) && run.Key != "" || errors.Is(err, once.ErrFingerprint) {
 		return run.Value, nil
 	}
@@ -288,7 +283,7 @@ func ReadEventBody(ctx context.Context, db postgres.DB, key once.Key) (b EventBo
 }
 
 func insertEventBody(ctx context.Context, tx pgx.Tx, e stripe.Event) error {
-	if len(e.Body) == 0 && !e.VersionMismatch() {
+	if len(e.Body) == 0 {
 		return nil
 	}
 	key, err := EventKey(e.ID)
@@ -296,41 +291,14 @@ func insertEventBody(ctx context.Context, tx pgx.Tx, e stripe.Event) error {
 		return err
 	}
 
-	var mismatched string
-	if e.VersionMismatch() {
-		mismatched = cmp.Or(e.APIVersion, "none")
-	}
 	body := withoutPersonalData(e.Body)
 	text := strings.ToValidUTF8(oncestripe.Redact(string(body[:min(len(body), maxEventBody)])), "\uFFFD")
 	_, err = tx.Exec(ctx, `
-		INSERT INTO event_bodies (op_key, body, size, mismatched_version)
-		VALUES ($1, $2, $3, nullif($4, ''))
-		ON CONFLICT (op_key) DO NOTHING`, key, text, len(e.Body), mismatched)
+		INSERT INTO event_bodies (op_key, body, size)
+		VALUES ($1, $2, $3)
+		ON CONFLICT (op_key) DO NOTHING`, key, text, len(e.Body))
 	if err != nil {
 		return fmt.Errorf("storing the body of event %s: %w", e.ID, err)
 	}
 	return nil
-}
-
-// VersionMismatch counts the events received in one API version other than [stripe.APIVersion].
-// Such events are handled normally, but show that the webhook endpoint is misconfigured.
-type VersionMismatch struct {
-	APIVersion string    `json:"api_version"` // "none" if the event had no version
-	Count      int64     `json:"count"`
-	LastAt     time.Time `json:"last_at"`
-}
-
-// VersionMismatches summarizes the latest 2,000 mismatched events within window, most frequent version first.
-func VersionMismatches(ctx context.Context, db postgres.DB, window time.Duration) ([]VersionMismatch, error) {
-	return collectRows(ctx, db, "counting API version mismatches", pgx.RowToStructByPos[VersionMismatch], `
-		SELECT mismatched_version, count(*), max(received_at)
-		FROM (
-			SELECT mismatched_version, received_at
-			FROM event_bodies
-			WHERE mismatched_version IS NOT NULL AND received_at > (SELECT clock_timestamp() - $1::interval)
-			ORDER BY received_at DESC
-			LIMIT 2000
-		) latest
-		GROUP BY 1
-		ORDER BY 2 DESC, 1`, window)
 }

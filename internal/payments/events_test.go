@@ -2,7 +2,6 @@ package payments_test
 
 import (
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"strings"
@@ -77,7 +76,6 @@ func TestEvents_DropsOnlyRedundantEvents(t *testing.T) {
 	for name, e := range map[string]stripe.Event{
 		"second PaymentIntent": {Type: "charge.succeeded", PaymentIntent: "pi_other"},
 		"refund":               {Type: "charge.refunded", PaymentIntent: intent},
-		"wrong API version":    {Type: "charge.succeeded", PaymentIntent: intent, APIVersion: "2015"},
 		"capture": {
 			Type: "payment_intent.succeeded", PaymentIntent: f.Succeed(manual).ProviderRef,
 		},
@@ -204,26 +202,6 @@ func TestEvents_IgnoresUnrelatedEvents(t *testing.T) {
 	event.Installation = "other"
 	require.JSONEq(t, `{"ignored":true,"installation":"other"}`, string(f.Receive(event).Result))
 	require.Zero(t, f.Messages(payments.TopicCheck))
-}
-
-// https://github.com/openmeterio/openmeter/pull/2080
-func TestEvents_HandlesAndCountsVersionMismatches(t *testing.T) {
-	t.Parallel()
-	f := paymentstest.New(t)
-	order, _ := f.Place(paymentstest.Visa)
-	for i, version := range []string{"2015-02-18", "2015-02-18", "", stripe.APIVersion} {
-		event := succeededEvent(f, order.PublicID)
-		event.ID, event.APIVersion = fmt.Sprint("evt_", i), version
-		require.NoError(t, f.Events().Receive(t.Context(), event))
-	}
-	require.Equal(t, 4, f.Messages(payments.TopicCheck))
-	require.Regexp(t, "ERROR.*2015-02-18", f.Logs.String())
-
-	mismatches, err := payments.VersionMismatches(t.Context(), f.Pool, time.Hour)
-	require.NoError(t, err)
-	require.Len(t, mismatches, 2)
-	require.EqualValues(t, 2, mismatches[0].Count)
-	require.Equal(t, "none", mismatches[1].APIVersion)
 }
 
 var paymentEventTypes = []string{

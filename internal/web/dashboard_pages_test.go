@@ -98,16 +98,6 @@ func TestDashboardOverview_TotalsEachCauseByCurrency(t *testing.T) {
 	require.Equal(t, 4, d.open(task.Find("a:contains(Review)").AttrOr("href", "")).Find("tbody tr").Length())
 }
 
-// A version mismatch must not go unnoticed: https://github.com/openmeterio/openmeter/pull/2080
-func TestDashboardOverview_ReportsUnexpectedAPIVersion(t *testing.T) {
-	t.Parallel()
-	d := newDashboard(t)
-	d.receiveEvent("evt_1", "2026-08-26.dahlia", "pi_1", "")
-	require.Regexp(t, `(?s)Needs attention.*1 event with API version 2026-08-26.dahlia.*`+stripe.APIVersion,
-		d.open("/admin").Find("#tasks").Text())
-	require.Contains(t, d.open("/admin/webhooks").Find("tbody").Text(), "Unexpected API version 2026-08-26.dahlia")
-}
-
 func TestDashboardOverview_DrawsCharts(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()

@@ -33,7 +33,7 @@ func TestStripeWebhook_IgnoresUnfamiliarEvents(t *testing.T) {
 			require.Equal(t, http.StatusOK, status, body)
 		}
 		require.Equal(t, i+1, s.countRows(`operations WHERE result ->> 'ignored' = 'true'`), body)
-		require.Equal(t, i+1, s.countRows(`event_bodies WHERE mismatched_version IS NULL`), body)
+		require.Equal(t, i+1, s.countRows(`event_bodies`), body)
 	}
 	require.Zero(t, s.countRows(`outbox_messages`))
 	require.Zero(t, s.countRows(`alerts`))

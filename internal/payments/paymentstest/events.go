@@ -25,10 +25,10 @@ func (f *Fixture) Events() *payments.Events {
 	return payments.NewEvents(f.Pool, f.Ops, f.Installation, f.Log)
 }
 
-// Receive delivers an event and returns its operation. The ID and API version are optional.
+// Receive delivers an event and returns its operation. The ID is optional.
 func (f *Fixture) Receive(e stripe.Event) once.Operation {
 	f.T.Helper()
-	e.ID, e.APIVersion = cmp.Or(e.ID, fmt.Sprint("evt_", rand.Int64())), cmp.Or(e.APIVersion, stripe.APIVersion)
+	e.ID = cmp.Or(e.ID, fmt.Sprint("evt_", rand.Int64()))
 	require.NoError(f.T, f.Events().Receive(f.T.Context(), e))
 	key, err := payments.EventKey(e.ID)
 	require.NoError(f.T, err)

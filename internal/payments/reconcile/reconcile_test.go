@@ -34,7 +34,7 @@ func TestRun_FetchesMissedEvents(t *testing.T) {
 	require.Positive(t, first.Events)
 	require.Len(t, first.Missed, first.Events)
 
-	require.Zero(t, f.Count(`SELECT count(*) FROM event_bodies`), "no payload or API version is recorded")
+	require.Zero(t, f.Count(`SELECT count(*) FROM event_bodies`), "no payload is recorded")
 
 	checks := f.Messages(payments.TopicCheck)
 	for _, e := range f.StripeEvents() {

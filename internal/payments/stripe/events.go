@@ -13,7 +13,7 @@ import (
 )
 
 // Event identifies what a Stripe event is about. It omits amounts and statuses, because events arrive late and out
-// of order: handlers fetch the current state instead.
+// of order: handlers fetch the current state instead. The remaining fields are read alike in every API version.
 type Event struct {
 	ID            string   `json:"id"`
 	Type          string   `json:"type"`
@@ -27,11 +27,6 @@ type Event struct {
 	Installation  string   `json:"installation,omitempty"` // likewise
 	RequestKey    string   `json:"request_key"`            // idempotency key that caused the event, if any
 	Body          []byte   `json:"-"`                      // unredacted payload; set only by ParseEvent
-}
-
-// VersionMismatch reports whether the webhook endpoint uses a version other than APIVersion. Thin events have none.
-func (e Event) VersionMismatch() bool {
-	return e.APIVersion != APIVersion && (e.APIVersion != "" || e.PaymentIntent != "")
 }
 
 // ParseEvent decodes an event that is known to come from Stripe. It accepts any JSON object, because Stripe adds new
@@ -64,11 +59,11 @@ var EventTypes = []string{
 	"charge.dispute.funds_withdrawn", "charge.dispute.funds_reinstated", "refund.created", "refund.updated",
 }
 
-// ParseListedEvent is like [ParseEvent] for an event that was read from the API. That has the account's API version,
-// which says nothing about the webhook endpoint's, and no payload to keep.
+// ParseListedEvent is like [ParseEvent] for an event that was read from the API. Only the payloads of webhooks are
+// kept, so Body is nil.
 func ParseListedEvent(data []byte) (Event, error) {
 	event, err := ParseEvent(data)
-	event.APIVersion, event.Body = APIVersion, nil
+	event.Body = nil
 	return event, err
 }
 

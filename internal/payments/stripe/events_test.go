@@ -21,7 +21,7 @@ func TestParseEvent_AcceptsOtherAPIVersions(t *testing.T) {
 		"metadata":{"operation":"op","order_id":"ord_1","payment_id":"pay_1","installation":"a"}}}}`
 	event, err := ParseEvent([]byte(body))
 	require.NoError(t, err)
-	require.True(t, event.VersionMismatch())
+	require.Equal(t, "2015-02-18", event.APIVersion)
 	require.Equal(t, "pi_1", event.PaymentIntent)
 	require.EqualValues(t, "op", event.Operation)
 	require.Equal(t, "ord_1", event.Order)

@@ -26,7 +26,7 @@ import (
 	"shop/internal/platform/telemetry"
 )
 
-// APIVersion is the Stripe API version of all requests. Webhook endpoints should use it too.
+// APIVersion is the Stripe API version of all requests. Events may have any version.
 const APIVersion = sdk.APIVersion
 
 // Metadata keys on the objects that the shop creates.

@@ -14,7 +14,6 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/effects"
 	"shop/internal/payments"
-	"shop/internal/payments/stripe"
 	"shop/internal/platform/money"
 	"shop/internal/receipts"
 	views "shop/templates/admin"
@@ -91,10 +90,6 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 	if o.backlog.Lag >= maxOutboxLag {
 		add(o.backlog.Pending-o.backlog.Parked, "outbox message is", "outbox messages are", "waiting for a relay",
 			"Check that a worker is running.", "/admin/outbox?status=pending")
-	}
-	for _, m := range o.mismatches {
-		add(m.Count, "event", "events", "with API version "+m.APIVersion,
-			"Set the Stripe webhook endpoint to "+stripe.APIVersion+".", "/admin/webhooks")
 	}
 	return tasks
 }

@@ -15,7 +15,7 @@ import (
 	"shop/templates/ui"
 )
 
-// eventWindow is how far back lease events, replay totals and API version mismatches go.
+// eventWindow is how far back lease events and replay totals go.
 const eventWindow = 24 * time.Hour
 
 func (a *Admin) leasesList() listing {

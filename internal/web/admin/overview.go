@@ -51,7 +51,6 @@ type overviewData struct {
 	raised      []alerts.Record
 	backlog     outbox.Backlog
 	health      payments.ProviderHealth
-	mismatches  []payments.VersionMismatch
 	exceptions  payments.Exceptions
 	approvals   int
 	invariants  verify.Status
@@ -89,9 +88,6 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 		return o, err
 	}
 	if o.health, err = payments.Health(ctx, a.Pool); err != nil {
-		return o, err
-	}
-	if o.mismatches, err = payments.VersionMismatches(ctx, a.Pool, eventWindow); err != nil {
 		return o, err
 	}
 	if o.exceptions, err = payments.OpenExceptions(ctx, a.Pool); err != nil {
@@ -165,8 +161,7 @@ func (o overviewData) object() object {
 		{"exceptions", o.exceptions}, {"pending_approvals", o.approvals},
 		{"outbox", object{{"pending", b.Pending}, {"parked", b.Parked}, {"lag_ms", b.Lag.Milliseconds()}}},
 		{"invariants", o.invariants.Report}, {"invariants_error", orNil(o.invariants.Error)},
-		{"provider", o.health}, {"api_version_mismatches", o.mismatches},
-		{"totals", totals}, {"charts", charts}, {"at", o.now},
+		{"provider", o.health}, {"totals", totals}, {"charts", charts}, {"at", o.now},
 	}
 }
 

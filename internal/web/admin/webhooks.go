@@ -64,9 +64,6 @@ func (a *Admin) readStripeEvents(ctx context.Context, q query) (listResult, erro
 func (a *Admin) stripeEventFields(op once.Operation) []field {
 	e, retryAt := decodeOrZero[stripe.Event](op.Params), dueAtIf(op, once.Waiting)
 	status := withCountdown(badgeCell(stripeEventStatus(op)), "retry", retryAt)
-	if e.VersionMismatch() {
-		status.Note = "Unexpected API version " + e.APIVersion
-	}
 	var created cell
 	if e.Created > 0 {
 		created = ageCell(time.Unix(e.Created, 0))
