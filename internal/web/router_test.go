@@ -218,6 +218,7 @@ func TestStories_OnlyEmailsAllowInlineStyles(t *testing.T) {
 	resp, doc := v.get("/dev/stories/checkout-default")
 	require.NotContains(t, resp.Header.Get("Content-Security-Policy"), "unsafe-inline")
 	require.Equal(t, "pk_test_x", doc.Find("[data-publishable-key]").AttrOr("data-publishable-key", ""))
+	require.Equal(t, "2023-10-16", doc.Find("#payment").AttrOr("data-api-version", ""))
 }
 
 func withDemoBar(c *web.Config) { c.Middleware = append(c.Middleware, devweb.MarkDemo(lab.BarLinks{})) }

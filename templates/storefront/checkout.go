@@ -76,6 +76,7 @@ func (v CheckoutView) errorFor(field string) string { return ui.ErrorFor(v.Error
 type CardView struct {
 	StripeJS       string // URL of Stripe.js or the simulator's equivalent
 	PublishableKey string
+	APIVersion     string // for Stripe.js, which otherwise uses the account's version
 	ReturnURL      string // absolute URL to return to after 3D Secure
 	Amount         money.Money
 	Name, Email    string // billing details, for forms without these inputs

@@ -46,7 +46,7 @@ func sampleLine(sku string, quantity int, cents int64) ui.LineItem {
 
 func sampleCard(stripeJS, publishableKey string) storefront.CardView {
 	return storefront.CardView{
-		StripeJS: stripeJS, PublishableKey: publishableKey, ReturnURL: emailOrder.OrderURL,
+		StripeJS: stripeJS, PublishableKey: publishableKey, APIVersion: "2023-10-16", ReturnURL: emailOrder.OrderURL,
 		Amount: sampleTotal, Name: "Ada Lovelace", Email: "ada@example.com", TestCards: storefront.TestCards(),
 	}
 }

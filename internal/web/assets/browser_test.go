@@ -26,7 +26,7 @@ import (
 
 // stripeJS is a Stripe.js stub. The card field's value selects the result.
 const stripeJS = `
-window.Stripe = (key) => ({
+window.Stripe = (key, { apiVersion }) => ({
   elements: (options) => ({
     options,
     create: () => ({ mount: (at) => {
@@ -42,7 +42,7 @@ window.Stripe = (key) => ({
     if (card === "broken") throw new Error("no network");
     await new Promise((done) => setTimeout(done, 50));
     const details = params.payment_method_data.billing_details;
-    return { confirmationToken: { id: ["ctoken", key, elements.options.amount, elements.options.currency,
+    return { confirmationToken: { id: ["ctoken", key, apiVersion, elements.options.amount, elements.options.currency,
       details.name, details.email, params.return_url, window.tokenCount].join("|") } };
   },
 });`
@@ -127,7 +127,7 @@ func writePage(w http.ResponseWriter, render func(*bytes.Buffer) error) {
 
 func card() storefront.CardView {
 	return storefront.CardView{
-		StripeJS: "/stripe.js", PublishableKey: "pk_test_1", ReturnURL: "http://shop/orders",
+		StripeJS: "/stripe.js", PublishableKey: "pk_test_1", APIVersion: "2023-10-16", ReturnURL: "http://shop/orders",
 		TestCards: storefront.TestCards(),
 		Amount:    money.Money{Amount: 28500, Currency: "usd"},
 	}
@@ -228,7 +228,7 @@ func TestCheckout_DoubleClickSubmitsOnce(t *testing.T) {
 
 	got := s.posted(t)
 	// The last segment is the number of tokens created.
-	require.Equal(t, "ctoken|pk_test_1|28500|usd|Ada 🍳|ada@example.com|http://shop/orders|1",
+	require.Equal(t, "ctoken|pk_test_1|2023-10-16|28500|usd|Ada 🍳|ada@example.com|http://shop/orders|1",
 		got.Get("confirmation_token"))
 	require.Equal(t, "cht_1", got.Get("checkout_token"))
 	require.NotContains(t, got, "payment_method", "the noscript fallback must not be submitted")

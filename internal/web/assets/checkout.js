@@ -55,7 +55,7 @@
       showError("The card form failed to load. Check your connection and reload the page.");
       return;
     }
-    const stripe = window.Stripe(container.dataset.publishableKey);
+    const stripe = window.Stripe(container.dataset.publishableKey, { apiVersion: container.dataset.apiVersion });
     const elements = stripe.elements({
       mode: "payment",
       amount: Number(container.dataset.amount),

@@ -19,6 +19,7 @@ import (
 	"once/oncehttp"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/money"
 	"shop/internal/requests"
@@ -288,7 +289,7 @@ func (s *storefront) renderCheckout(c *gin.Context, status int, cart orders.Cart
 func (s *storefront) cardView(total money.Money, capture payments.CaptureMethod, returnPath string) views.CardView {
 	view := views.CardView{
 		StripeJS: s.StripeJS, PublishableKey: s.PublishableKey, ReturnURL: s.ShopURL + returnPath,
-		Amount: total, ManualCapture: capture == payments.CaptureManual,
+		APIVersion: stripe.APIVersion, Amount: total, ManualCapture: capture == payments.CaptureManual,
 	}
 	if s.TestCards {
 		view.TestCards = views.TestCards()
