@@ -24,6 +24,9 @@ type TxOptions struct {
 	// Fingerprint, if set, is stored and compared instead of the fingerprint of the parameters. The parameters can then
 	// leave out data that must not be stored, and a duplicate that differs in that data is still refused.
 	Fingerprint string
+	// Tx, if set, is a READ COMMITTED transaction that the caller already has. RunTx then works in a savepoint of Tx
+	// and needs no other connection. Nothing is stored, and duplicates are in flight, until the caller commits Tx.
+	Tx pgx.Tx
 }
 
 // TxResult is the finished operation that RunTx returns.
@@ -139,10 +142,26 @@ func (r localRun) run(ctx context.Context, effect localEffect) (txAttempt, error
 
 	if last.status == txStored {
 		countRun(ctx, last.op)
-	} else if err := store.RecordReplay(ctx, r.client.db, r.op.Key, r.opts.Source, r.opts.RequestID); err != nil {
+	} else if err := r.recordReplay(ctx); err != nil {
 		r.client.config.Logger.WarnContext(ctx, "replay not counted", "error", err)
 	}
 	return last, r.client.hook(ctx, r.op.Kind, "commit.after")
+}
+
+func (r localRun) recordReplay(ctx context.Context) error {
+	record := func(db store.DB) error { return store.RecordReplay(ctx, db, r.op.Key, r.opts.Source, r.opts.RequestID) }
+	if r.opts.Tx == nil {
+		return record(r.client.db)
+	}
+	return r.inTx(ctx, func(tx pgx.Tx) error { return record(r.client.schema.On(tx)) })
+}
+
+// inTx runs fn in a new transaction, or in a savepoint of the caller's transaction.
+func (r localRun) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
+	if r.opts.Tx == nil {
+		return r.client.inTx(ctx, fn)
+	}
+	return store.InSavepoint(ctx, r.opts.Tx, fn)
 }
 
 // txWrite stores a new operation in a transaction that holds its key's lock.
@@ -164,7 +183,7 @@ func (r localRun) poll(ctx context.Context, write txWrite) (txAttempt, error) {
 }
 
 func (r localRun) transact(ctx context.Context, write txWrite) (attempt txAttempt, err error) {
-	err = r.client.inTx(ctx, func(tx pgx.Tx) (err error) {
+	err = r.inTx(ctx, func(tx pgx.Tx) (err error) {
 		attempt, err = r.try(ctx, tx, write)
 		return err
 	})

@@ -198,3 +198,30 @@ func TestRunTx_KeepsTheTransactionFromItsFunction(t *testing.T) {
 		})
 	}
 }
+
+func TestRunTx_JoinsTheCallersTransaction(t *testing.T) {
+	f := newEffectsFixture(t)
+	tx, err := f.Pool.Begin(ctx)
+	require.NoError(t, err)
+	defer func() { _ = tx.Rollback(ctx) }()
+	opts := &once.TxOptions{Tx: tx}
+
+	interrupted, cancel := context.WithCancel(ctx)
+	defer cancel()
+	_, err = transfer.RunTx(interrupted, f.Client, params(1, 100), opts,
+		func(ctx context.Context, tx pgx.Tx, key once.Key) (string, error) {
+			defer cancel()
+			return insertEffect(ctx, tx, key)
+		})
+	require.ErrorIs(t, err, context.Canceled)
+	for _, replayed := range []bool{false, true} {
+		result, err := transfer.RunTx(ctx, f.Client, params(1, 100), opts, insertEffect)
+		require.NoError(t, err)
+		require.Equal(t, replayed, result.Replayed)
+	}
+	require.Zero(t, f.Count(`effects`))
+
+	require.NoError(t, tx.Commit(ctx))
+	require.Equal(t, 1, f.Count(`effects`))
+	require.Equal(t, 1, f.Count(`operations WHERE replays = 1`))
+}

@@ -105,6 +105,29 @@ func InTx(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error 
 	}
 }
 
+// InSavepoint runs fn in a savepoint of tx. If fn fails, its changes are rolled back and tx stays usable.
+func InSavepoint(ctx context.Context, tx pgx.Tx, fn func(pgx.Tx) error) error {
+	savepoint, err := tx.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		// Roll back even if ctx is done. Otherwise the caller could commit a part of fn's changes.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer cancel()
+		_ = savepoint.Rollback(ctx) // does nothing after Commit
+	}()
+	if err := fn(savepoint); err != nil {
+		return err
+	}
+	// After a failed statement, Commit would fail too, and pgx would then refuse to roll the savepoint back.
+	const failed = 'E'
+	if tx.Conn().PgConn().TxStatus() == failed {
+		return errors.New("the function ignored the error of a statement")
+	}
+	return savepoint.Commit(ctx)
+}
+
 // Backoff returns a random delay between d/2 and d, where d is base doubled once for each retry, up to limit.
 func Backoff(base, limit time.Duration, retries int) time.Duration {
 	for ; retries > 0 && base < limit; retries-- {
