@@ -88,15 +88,24 @@ func (s *Events) Receive(ctx context.Context, e stripe.Event) error {
 // ReceiveFrom is like Receive, for any source. relevant is false if the event is redundant, or names no payment of this
 // installation.
 func (s *Events) ReceiveFrom(ctx context.Context, source string, e stripe.Event) (relevant bool, err error) {
-	if redundant, err := s.isRedundant(ctx, e); redundant || err != nil {
+	if redundant, err := isRedundant(ctx, s.pool, e, maxRunningDelay); redundant || err != nil {
 		return false, err
 	}
-	result, err := s.store(ctx, source, e)
-	return err == nil && !result.Ignored, err
+	return s.store(ctx, e, once.TxOptions{Source: source})
+}
+
+// ReceiveFetched is like ReceiveFrom, but stores a fetched event in the fetch's transaction. It does not wait for a
+// running charge, because the charge may need tx's connection in order to finish.
+func (s *Events) ReceiveFetched(ctx context.Context, tx pgx.Tx, e stripe.Event) (relevant bool, err error) {
+	if redundant, err := isRedundant(ctx, tx, e, 0); redundant || err != nil {
+		return false, err
+	}
+	return s.store(ctx, e, once.TxOptions{Source: opstore.SourceReconcile, Tx: tx})
 }
 
 // isRedundant reports whether e needs no sync and can be dropped, like all three events of an ordinary payment.
-func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) {
+// maxDelay is the longest pause between reads of a running charge; with 0, the charge is read only once.
+func isRedundant(ctx context.Context, db postgres.DB, e stripe.Event, maxDelay time.Duration) (bool, error) {
 	if e.Payment == "" {
 		return false, nil
 	}
@@ -104,7 +113,7 @@ func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) 
 	case "payment_intent.created":
 		return true, nil // no money has moved
 	case "payment_intent.succeeded", "charge.succeeded":
-		return s.awaitRecorded(ctx, e)
+		return awaitRecorded(ctx, db, e, maxDelay)
 	}
 	return false, nil
 }
@@ -114,13 +123,13 @@ func (s *Events) isRedundant(ctx context.Context, e stripe.Event) (bool, error) 
 //
 // An event can overtake the response to confirm, so a running charge gets a moment to finish. A live lease alone is no
 // reason to drop the event: its holder may have read an older status and be about to wait for this very event.
-func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error) {
+func awaitRecorded(ctx context.Context, db postgres.DB, e stripe.Event, maxDelay time.Duration) (bool, error) {
 	for delay := minRunningDelay; ; delay *= 2 {
-		progress, err := automaticChargeProgress(ctx, s.pool, e.PaymentIntent)
+		progress, err := automaticChargeProgress(ctx, db, e.PaymentIntent)
 		if err != nil {
 			return false, err
 		}
-		if !progress.Running || delay > maxRunningDelay {
+		if !progress.Running || delay > maxDelay {
 			return progress.Succeeded, nil
 		}
 		if err := backoff.Sleep(ctx, delay); err != nil {
@@ -130,8 +139,8 @@ func (s *Events) awaitRecorded(ctx context.Context, e stripe.Event) (bool, error
 }
 
 // store records e as an operation, in one transaction with the sync that it requests.
-func (s *Events) store(ctx context.Context, source string, e stripe.Event) (EventResult, error) {
-	run, err := events.RunTx(ctx, s.ops, e, &once.TxOptions{Source: source},
+func (s *Events) store(ctx context.Context, e stripe.Event, opts once.TxOptions) (relevant bool, err error) {
+	run, err := events.RunTx(ctx, s.ops, e, &opts,
 		func(ctx context.Context, tx pgx.Tx, _ once.Key) (EventResult, error) {
 			result, err := s.apply(ctx, tx, e)
 			if err != nil {
@@ -140,14 +149,14 @@ func (s *Events) store(ctx context.Context, source string, e stripe.Event) (Even
 			return result, insertEventBody(ctx, tx, e)
 		})
 	if errors.Is(err, once.ErrNotFound) {
-		err = s.park(ctx, source, e)
+		err = s.park(ctx, e, opts)
 	}
 
 	// The event is parked already, or has been stored in another API version.
 	if errors.Is(err, once.ErrInFlight) && run.Key != "" || errors.Is(err, once.ErrFingerprint) {
-		return run.Value, nil
+		err = nil
 	}
-	return run.Value, err
+	return err == nil && !run.Value.Ignored, err
 }
 
 // apply requests the sync that e calls for. It returns once.ErrNotFound if e is ours, but matches no charge and no
@@ -217,14 +226,18 @@ func routeEvent(ctx context.Context, tx pgx.Tx, e stripe.Event, charge Charge) e
 }
 
 // park stores an event whose order is missing, in case it is placed again.
-func (s *Events) park(ctx context.Context, source string, e stripe.Event) error {
-	return postgres.InTx(ctx, s.pool, func(tx pgx.Tx) error {
+func (s *Events) park(ctx context.Context, e stripe.Event, opts once.TxOptions) error {
+	enqueue := func(tx pgx.Tx) error {
 		if err := insertEventBody(ctx, tx, e); err != nil {
 			return err
 		}
-		_, err := events.EnqueueTx(ctx, s.ops, tx, e, &once.Options{Source: source})
+		_, err := events.EnqueueTx(ctx, s.ops, tx, e, &once.Options{Source: opts.Source})
 		return err
-	})
+	}
+	if opts.Tx != nil {
+		return enqueue(opts.Tx)
+	}
+	return postgres.InTx(ctx, s.pool, enqueue)
 }
 
 // handleParked matches an event again. If it still matches no charge after ten minutes, it fails and its PaymentIntent

@@ -205,7 +205,7 @@ func (ev *Events) receive(ctx context.Context, e event) error {
 // inTx runs fn in a transaction. If the process freezes, PostgreSQL ends the transaction and so releases its locks.
 //
 // If fn fails on a lock, such as a cursor's, inTx rolls back and calls fn again, for up to a minute. Waiting inside the
-// transaction would occupy a connection, which the fetch that holds the lock may need in order to finish.
+// transaction would keep a connection from other work.
 func (ev *Events) inTx(ctx context.Context, fn func(pgx.Tx) error) error {
 	hooks := ev.ops.Config().Hooks
 	_, err := store.RetryLocked(ctx, time.Minute, func() (none struct{}, _ error) {

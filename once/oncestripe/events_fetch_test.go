@@ -2,13 +2,10 @@ package oncestripe
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/stretchr/testify/assert"
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -281,7 +278,7 @@ func TestFetch_FindsAnEventThatIsListedLate(t *testing.T) {
 
 // startCustom starts a process whose route calls handle with each event's ID.
 func (s *seller) startCustom(handle func(id string) error) {
-	route := func(_ context.Context, body []byte) error { return handle(decodeEvent(body).ID) }
+	route := func(_ context.Context, _ pgx.Tx, body []byte) error { return handle(decodeEvent(body).ID) }
 	s.startWith(Requests{}.Route("custom", s.since, route, completed))
 }
 
@@ -302,35 +299,6 @@ func TestFetch_DoesNotAdvanceOverACustomRoutesWorkThatARestoreErases(t *testing.
 	require.Error(t, s.events.Fetch(t.Context()))
 	s.fetch()
 	require.Equal(t, 2, handled)
-}
-
-func TestFetch_LeavesACustomRouteAConnectionWhenFetchesOverlap(t *testing.T) {
-	s := newSeller(t)
-	config := s.Pool.Config()
-	config.MaxConns = 2
-	pool, err := pgxpool.NewWithConfig(t.Context(), config)
-	require.NoError(t, err)
-	defer pool.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var handled atomic.Int32
-	route := Requests{}.Route("custom", s.since, func(ctx context.Context, _ []byte) error {
-		handled.Add(1)
-		return pool.Ping(ctx)
-	}, completed)
-	events, err := newClient(s.sim, Config{}).ReceiveEvents(ctx, once.NewClient(pool, nil), route)
-	require.NoError(t, err)
-	for range 50 {
-		s.pay(completed, "cs_1")
-	}
-	s.Advance(time.Hour)
-
-	var fetches sync.WaitGroup
-	for range 4 {
-		fetches.Go(func() { assert.NoError(t, events.Fetch(ctx)) })
-	}
-	fetches.Wait()
-	require.EqualValues(t, 50, handled.Load())
 }
 
 func TestFetch_ReadsABacklogInOrder(t *testing.T) {

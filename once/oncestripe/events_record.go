@@ -155,8 +155,10 @@ func (ev *Events) recordEvent(ctx context.Context, tx pgx.Tx, r Route, e event, 
 	if existing, err := ev.find(ctx, tx, rec); err != nil || existing.Key != "" {
 		return err
 	}
-	w, err := ev.plan(ctx, r, e, rec)
-	if err == nil && w.operation != nil {
+	w, err := ev.plan(r, e, rec)
+	if r.custom != nil {
+		err = runCustom(ctx, tx, r, e, rec)
+	} else if err == nil && w.operation != nil {
 		err = ev.enqueueWork(ctx, tx, rec, w, runAt, "")
 	}
 	stuck, isStuck := errors.AsType[*once.StuckError](err)
@@ -179,20 +181,29 @@ func (ev *Events) recordEvent(ctx context.Context, tx pgx.Tx, r Route, e event, 
 	return nil
 }
 
-// plan returns what e calls for, or a StuckError if r cannot tell. A custom route does its work here.
-func (ev *Events) plan(ctx context.Context, r Route, e event, rec record) (w work, err error) {
-	switch {
-	case r.custom != nil:
-		if err = r.custom(ctx, e.JSON); !errors.As(err, new(*once.StuckError)) {
-			return w, err
-		}
-	case ev.client.owns(e):
-		w, err = r.plan(e.Object)
+// plan returns what e calls for, or a StuckError if r cannot tell. A custom route plans nothing; see runCustom.
+func (ev *Events) plan(r Route, e event, rec record) (work, error) {
+	if r.custom != nil || !ev.client.owns(e) {
+		return work{}, nil
 	}
+	w, err := r.plan(e.Object)
 	if err != nil {
-		return w, rec.stuck(ReasonUnroutedEvent, "%s; fix the route and retry", Redact(err.Error()))
+		return w, rec.unrouted(err)
 	}
 	return w, nil
+}
+
+// runCustom calls a custom route's handler in a savepoint, so that tx can still record a failure and other events.
+func runCustom(ctx context.Context, tx pgx.Tx, r Route, e event, rec record) error {
+	err := store.InSavepoint(ctx, tx, func(tx pgx.Tx) error { return r.custom(ctx, store.ManagedTx{Tx: tx}, e.JSON) })
+	if errors.As(err, new(*once.StuckError)) {
+		return rec.unrouted(err)
+	}
+	return err
+}
+
+func (r record) unrouted(cause error) error {
+	return r.stuck(ReasonUnroutedEvent, "%s; fix the route and retry", Redact(cause.Error()))
 }
 
 func (r record) stuck(reason once.Reason, format string, args ...any) *once.StuckError {
@@ -382,10 +393,12 @@ func (ev *Events) routeAgain(ctx context.Context, op *once.Op, rec record) error
 		return err
 	}
 
-	w, err := ev.plan(ctx, r, e, rec)
+	w, err := ev.plan(r, e, rec)
 	switch {
 	case err != nil:
 		return err
+	case r.custom != nil:
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error { return runCustom(ctx, tx, r, e, rec) })
 	case w.subject != "":
 		rec.Subject, rec.Recorded = w.subject, op.UpdatedAt
 		return ev.sync(ctx, op, r.sync, rec)

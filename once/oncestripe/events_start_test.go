@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -37,7 +38,8 @@ func (s *seller) countCursors() (n int) {
 func TestReceiveEvents_RefusesANewCursorWhoseSinceHasPassed(t *testing.T) {
 	s := newSeller(t)
 	plan := Sync("plan", s.since, customerOf, func(context.Context, *once.Op, string) error { return nil }, completed)
-	custom := Requests{}.Route("custom", s.since, func(context.Context, []byte) error { return nil }, completed)
+	ignore := func(context.Context, pgx.Tx, []byte) error { return nil }
+	custom := Requests{}.Route("custom", s.since, ignore, completed)
 
 	_, err := s.tryStart(liveKey, plan, custom, s.route(completed))
 	for _, want := range []string{`"grant"`, completed, "just after this rollout", "AllowReadBack"} {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"once"
 	"once/internal/store"
 )
@@ -28,8 +30,8 @@ type Route struct {
 	types []string
 	plan  func(object json.RawMessage) (work, error)
 
-	sync   SyncFunc                                     // set only by Sync
-	custom func(ctx context.Context, body []byte) error // set only by Requests.Route, instead of plan
+	sync   SyncFunc                                                // set only by Sync
+	custom func(ctx context.Context, tx pgx.Tx, body []byte) error // set only by Requests.Route, instead of plan
 }
 
 // work is what an event calls for: an operation, a sync, or nothing.
@@ -98,14 +100,14 @@ func decoding[T any](fn func(T) (work, error)) func(json.RawMessage) (work, erro
 }
 
 // Route returns a route that passes each event's JSON to the function handle, at least once and whatever the event's
-// mode, account or installation. The function must store the event's work itself, in the client's database. The library
-// records only failures: once.MarkStuck makes the event need attention, and any other error is retried.
+// mode, account or installation. The function must store the event's work itself, in tx. The library records only
+// failures: once.MarkStuck makes the event need attention, and any other error is retried.
 //
-// The library keeps a transaction open while handle runs, so handle needs a second connection. The fetch saves its
-// progress in that transaction. A restore that erases handle's writes also breaks or erases the transaction, so the
-// event is fetched again.
+// tx is a savepoint, which the library rolls back if handle fails. A fetch saves its progress in the same transaction,
+// so an event whose work a restore has erased is fetched again. The function should be quick and must not use the pool:
+// simultaneous events could hold every connection while each waits for another.
 func (Requests) Route(
-	name string, since time.Time, handle func(ctx context.Context, event []byte) error, types ...string,
+	name string, since time.Time, handle func(ctx context.Context, tx pgx.Tx, event []byte) error, types ...string,
 ) Route {
 	return Route{Name: name, since: since, types: types, custom: handle}
 }

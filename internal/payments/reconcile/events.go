@@ -3,6 +3,8 @@ package reconcile
 import (
 	"context"
 
+	"github.com/jackc/pgx/v5"
+
 	"once"
 	"once/oncestripe"
 	"shop/internal/payments"
@@ -40,12 +42,12 @@ func (r *Reconciler) FetchEvents(ctx context.Context, report *Report) error {
 func (r *Reconciler) receiveEvents(
 	ctx context.Context, client *once.Client, observe func(id string, missed bool),
 ) (*oncestripe.Events, error) {
-	receive := func(ctx context.Context, body []byte) error {
+	receive := func(ctx context.Context, tx pgx.Tx, body []byte) error {
 		e, err := stripe.ParseListedEvent(body)
 		if err != nil {
 			return once.MarkStuck(err)
 		}
-		missed, err := r.receiveIfMissed(ctx, e)
+		missed, err := r.receiveIfMissed(ctx, tx, e)
 		observe(e.ID, missed)
 		return err
 	}
@@ -56,16 +58,16 @@ func (r *Reconciler) receiveEvents(
 // receiveIfMissed stores an event unless it is redundant or has an operation, on which it would count a replay.
 // A webhook that arrives later is a duplicate. The event of another installation or application is stored, but does not
 // count as missed.
-func (r *Reconciler) receiveIfMissed(ctx context.Context, e stripe.Event) (missed bool, _ error) {
+func (r *Reconciler) receiveIfMissed(ctx context.Context, tx pgx.Tx, e stripe.Event) (missed bool, _ error) {
 	key, err := payments.EventKey(e.ID)
 	if err != nil {
 		return false, err
 	}
-	known, err := opstore.NewQueries(r.pool).Existing(ctx, []once.Key{key})
+	known, err := opstore.NewQueries(tx).Existing(ctx, []once.Key{key})
 	if err != nil || known[key] {
 		return false, err
 	}
-	if missed, err = r.events.ReceiveFrom(ctx, opstore.SourceReconcile, e); missed {
+	if missed, err = r.events.ReceiveFetched(ctx, tx, e); missed {
 		r.log.WarnContext(ctx, "fetched a Stripe event that no webhook delivered", "event", e.ID)
 	}
 	return missed, err

@@ -1,12 +1,19 @@
 package reconcile_test
 
 import (
+	"context"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/dbtest"
+	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
+	"shop/internal/payments/reconcile"
 )
 
 const day = 24 * time.Hour
@@ -52,4 +59,34 @@ func TestRun_DoesNotCountForeignEventsAsMissed(t *testing.T) {
 	ours := decline(f)
 	require.ElementsMatch(t, ours, run(f).Missed)
 	require.Contains(t, f.Logs.String(), "level=WARN")
+}
+
+func TestFetchEvents_SharesOneConnectionWithWebhooks(t *testing.T) {
+	t.Parallel()
+	config := dbtest.New(t).Config()
+	config.MaxConns = 1
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	f := paymentstest.NewWithPool(t, pool)
+	f.Paid()                                     // two redundant events
+	f.PayInStripe("metadata[order_id]=ord_lost") // two events to park
+	f.PayInStripe("metadata[installation]=")     // two events to ignore
+	missed, delivered := decline(f), decline(f)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, e := range f.StripeEvents()[:len(delivered)] {
+		wg.Go(func() { assert.NoError(t, newReconciler(f).FetchEvents(ctx, new(reconcile.Report))) })
+		for range 8 {
+			wg.Go(func() { assert.NoError(t, f.Events().Receive(ctx, e)) })
+		}
+	}
+	wg.Wait()
+
+	const stored = `SELECT count(*) FROM operations WHERE kind = $1 AND state = $2`
+	require.Equal(t, 2+len(missed)+len(delivered), f.Count(stored, payments.EventKind, "done"))
+	require.Equal(t, 2, f.Count(stored, payments.EventKind, "pending"))
+	require.Zero(t, f.Count(stored, payments.EventRetryKind, "pending"))
 }
