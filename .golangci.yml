@@ -33,6 +33,9 @@ linters:
       # make rename writes a module path of any length into strings, doc links and go commands.
       - linters: [lll]
         source: '["\[][a-z0-9-]+\.[\w./-]+/("|cmd/|internal/)|^//\tgo (get|install|mod) '
+      # A module path can also have any spelling.
+      - linters: [misspell]
+        source: '["\[][a-z0-9-]+\.[\w.-]+/|^//\tgo (get|install|mod) '
 
 formatters:
   enable: [gofmt]
