@@ -22,7 +22,7 @@ type Unsettled struct {
 	OrderID       int64       // 0 if the PaymentIntent has no order
 	Orphan        bool        // the PaymentIntent has no payment row
 	Owed          money.Money // zero if a payment has only reviews
-	Held          money.Money // the most that can be recorded as repaid; zero if Owed is
+	MaxRepaid     money.Money // what the PaymentIntent still holds, or zero if Owed is zero
 	Amount        money.Money // Owed plus the amounts under review, which is positive; see AtStake
 	FailedRefunds []Refund    // if a payment has a debt; oldest first, without the abandoned and canceled ones
 	Reviews       []Review
@@ -34,8 +34,8 @@ type Unsettled struct {
 	attempt       int // for an orphan: the latest attempt at the payment in the orphan's metadata
 }
 
-// AtStake returns the amount that decides who must approve a settlement with the given repayment, in minor units. A
-// repayment that exceeds the debt counts instead of the debt.
+// AtStake returns the amount that decides who must approve a settlement. A repayment that exceeds the debt counts
+// instead of the debt. repaid is in minor units.
 func (u Unsettled) AtStake(repaid int64) money.Money {
 	return money.Money{Amount: u.Amount.Amount + max(0, repaid-u.Owed.Amount), Currency: u.Amount.Currency}
 }
@@ -82,8 +82,9 @@ func (u Unsettled) Check(r SettleRequest) error {
 	case r.Version != u.Version:
 		return apperr.New(apperr.Conflict,
 			"Payment %s has changed since this form was opened. Review it and try again.", u.PaymentIntent)
-	case r.Repaid < 0 || r.Repaid > u.Held.Amount:
-		return apperr.InvalidField("amount", "Enter what was repaid, from 0 to the %s that the payment holds.", u.Held)
+	case r.Repaid < 0 || r.Repaid > u.MaxRepaid.Amount:
+		return apperr.InvalidField("amount", "Enter what was repaid, from 0 to the %s that the payment holds.",
+			u.MaxRepaid)
 	}
 	if err := validateStep(r.Repaid, u.Owed.Currency); err != nil {
 		return err
@@ -159,7 +160,7 @@ func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsett
 	var settlements, disputes int
 	err = db.QueryRow(ctx, `
 		SELECT (SELECT count(*) FROM settlements WHERE provider_ref = $1), count(*),
-			coalesce(min(state) FILTER (WHERE closed_at IS NULL), '')
+			coalesce(min(state) FILTER (WHERE closed_at IS NULL), '') -- a chargeback sorts before 'warning_…'
 		FROM (
 			SELECT state, closed_at FROM orphan_disputes WHERE payment_intent = $1 AND $3::bigint = 0
 			UNION ALL
@@ -189,7 +190,7 @@ func (u *Unsettled) readPayment(ctx context.Context, db postgres.DB, p Payment) 
 	debt, _, err := firstRow(collectRows(ctx, db, "reading the debt of "+p.PublicID, pgx.RowTo[int64],
 		`SELECT amount FROM debts WHERE payment_id = $1`, p.ID))
 	u.Owed = money.Money{Amount: debt, Currency: p.Amount.Currency}
-	u.Amount, u.Held = u.Owed, u.Owed
+	u.Amount, u.MaxRepaid = u.Owed, u.Owed
 	for _, r := range u.Reviews {
 		u.Amount.Amount += max(r.Expected.Amount, r.Received.Amount)
 	}
@@ -199,7 +200,7 @@ func (u *Unsettled) readPayment(ctx context.Context, db postgres.DB, p Payment) 
 
 	// The debt is understated if a separate refund was taken for the reissue of a failed one. Only the operator can
 	// tell, so they see every failure, and may record more than the debt.
-	if u.Held, err = Held(ctx, db, p); err != nil {
+	if u.MaxRepaid, err = Held(ctx, db, p); err != nil {
 		return err
 	}
 	u.FailedRefunds, err = queryRefunds(ctx, db,
@@ -247,7 +248,7 @@ func (u *Unsettled) readOrphan(ctx context.Context, db postgres.DB) error {
 		return apperr.New(apperr.Conflict,
 			"Payment %s is only authorized. Return it, or capture it in Stripe first.", u.PaymentIntent)
 	}
-	u.Held = money.Money{Amount: orphan.Available().Amount, Currency: u.Owed.Currency}
+	u.MaxRepaid = money.Money{Amount: orphan.Available().Amount, Currency: u.Owed.Currency}
 	u.Amount, u.OrderID, u.attempt = u.Owed, latest.OrderID, latest.Attempt
 	return nil
 }

@@ -180,7 +180,8 @@ func (a Action) validate(r Request) (money.Money, error) {
 	case r.Version != "" && r.Version != a.Version:
 		return money.Money{}, conflict(
 			"What the customer is owed has changed since this form was opened. Review the order and try again.")
-	case a.Name == ReturnPayment && r.approvedBy != "" && a.Amount.Amount > r.Amount: // an earlier refund has failed
+	case a.Name == ReturnPayment && r.approvedBy != "" && a.Amount.Amount > r.Amount:
+		// A refund failed while this request awaited approval, so Return would now send more than was requested.
 		return money.Money{}, conflict("The payment now holds %s. Reject this request, and submit a new one.", a.Amount)
 	case r.Consent != "" && refusal != nil && r.approvedBy != "":
 		return money.Money{}, conflict("Nothing was changed: %s. Reject this request, and submit a new one.", refusal)

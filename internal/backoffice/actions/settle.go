@@ -36,8 +36,8 @@ func (s *Service) DescribeSettle(
 		a, err = settleAction(ctx, s.config.Pool, u)
 	}
 	a.Unavailable, err = conflictMessage(err)
-	if a = s.restrict(a, by); !a.RequiresApproval && s.exceedsLimit(a.counted(u.AtStake(u.Held.Amount))) {
-		// The debt needs no approval, but a repayment that also uses up the rest of the limit does.
+	if a = s.restrict(a, by); !a.RequiresApproval && s.exceedsLimit(a.counted(u.AtStake(u.MaxRepaid.Amount))) {
+		// Repaying only the debt needs no approval, but repaying more could. Show the most that needs none.
 		a.ApprovalThreshold = u.Owed
 		a.ApprovalThreshold.Amount += s.config.DualApprovalAbove[u.Owed.Currency] - a.counted(a.Amount).Amount
 	}
@@ -149,7 +149,7 @@ func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Ac
 	switch {
 	case u.Orphan:
 		a.Description += fmt.Sprintf(" What the payment holds, now %s, stays in your Stripe balance, and can no "+
-			"longer be returned from here or pay for an order.", u.Held)
+			"longer be returned from here or pay for an order.", u.MaxRepaid)
 		a.Warning = "If this payment's order is unpaid, or was lost and is sent again, it takes no other card. " +
 			"Once the order's charge has found the settlement, that cannot be undone."
 	case u.Owed.Amount > 0:

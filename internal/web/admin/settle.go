@@ -46,7 +46,7 @@ func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
 		page.Operation = views.OperationRow{Kind: "order", Subject: fmt.Sprint(u.OrderID), URL: orderURL(u.OrderID)}
 	}
 	page.Action = actionForm(intentURL(intentID), action)
-	page.Action.Settles, page.Action.MaxAmount = true, u.Held
+	page.Action.Settles, page.Action.MaxAmount = true, u.MaxRepaid
 	for _, r := range u.FailedRefunds {
 		page.Action.FailedRefunds = append(page.Action.FailedRefunds, views.FailedRefund{
 			Amount: r.Amount, CreatedAt: r.CreatedAt, Reason: r.Reason, Cause: r.FailureMessage,
@@ -57,12 +57,12 @@ func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
 			return actions.Result{}, apperr.New(apperr.Conflict, "%s", action.Unavailable)
 		}
 		amount := formOf(c).Get("amount")
-		if u.Held.Amount == 0 {
+		if u.MaxRepaid.Amount == 0 {
 			amount = cmp.Or(amount, "0") // the form has no such field
 		}
 		repaid, err := money.Parse(amount, u.Amount.Currency)
 		if err != nil {
-			return actions.Result{}, apperr.InvalidField("amount", "Enter an amount from 0 to %s.", u.Held.Decimal())
+			return actions.Result{}, apperr.InvalidField("amount", "Enter an amount from 0 to %s.", u.MaxRepaid.Decimal())
 		}
 		params := actions.SettlementParams{PaymentIntent: intentID, Repaid: repaid.Amount}
 		return a.Actions.Settle(ctx, tx, settlementRequest(c, params))
