@@ -170,7 +170,8 @@ func FindUnsettled(ctx context.Context, db postgres.DB, intent string) (u Unsett
 	if err != nil {
 		return u, fmt.Errorf("reading the history of %s: %w", intent, err)
 	}
-	facts := fmt.Appendln(nil, intent, u.Orphan, u.Owed, u.Amount, u.reviewed(), u.attempt, settlements, disputes)
+	facts := fmt.Appendln(nil, intent, u.Orphan, u.Owed, u.Amount, u.reviewed(), u.attempt, settlements, disputes,
+		u.MaxRepaid, len(u.FailedRefunds))
 	u.Version = fmt.Sprintf("%.12x", sha256.Sum256(facts))
 	return u, nil
 }

@@ -90,7 +90,7 @@ func TestSettleForm_RefusesAStalePageOrRequest(t *testing.T) {
 	f := newFixture(t)
 	ada, bob, order := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), f.owed(1100)
 	path, form := ada.openForm("/admin/payments/owed", settleLink, "amount", "11.00")
-	f.loseRefund(order, 1200)
+	f.loseRefund(order, 1100) // the same amount is listed, but twice as much may be due
 	corrected := ada.post(path, with(form, "amount", "")).form(path, "amount", "11.00", "reason", "wired")
 	ada.post(path, corrected).want(409, "changed")
 
