@@ -41,7 +41,8 @@ const isUnpaidRefund = `r.state = 'failed' AND r.failure_code IS DISTINCT FROM '
 //
 // A debt's cause is normally the payment's latest failure. But once a refund has failed, Stripe may refuse further
 // refunds for that reason alone. Such a refusal decides the advice, and the refund that failed remains the cause.
-// A refusal has no provider_ref, and no code either if 0.5.0 has recorded it.
+// blocked marks such a refusal and the refunds before it. The ORDER BY puts a refusal, which has no provider_ref, last
+// if it may only reflect an earlier failure. That includes the refusals that 0.5.0 has recorded, which have no code.
 const selectDebts = `
 	SELECT p.provider_ref, p.public_id, p.op_key, p.order_id, (d.amount, p.currency),
 		failure.cause, failure.at, failure.code
@@ -52,7 +53,7 @@ const selectDebts = `
 			coalesce(reversed_at, finalized_at) AS at,
 			CASE WHEN blocked THEN 'earlier_refund_failed' ELSE code END AS code
 		FROM (
-			SELECT *, bool_or(code = 'earlier_refund_failed') OVER (PARTITION BY payment_id) AS blocked
+			SELECT *, bool_or(code = 'earlier_refund_failed') OVER (PARTITION BY payment_id ORDER BY id DESC) AS blocked
 			FROM refunds, coalesce(failure_code, '') AS code
 			WHERE order_id = p.order_id
 			OFFSET 0

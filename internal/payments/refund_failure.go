@@ -87,8 +87,8 @@ func refundAdvice(code string) string {
 	case "insufficient_funds", "balance_insufficient":
 		return "Add funds to your Stripe balance, then refund again."
 	case "charge_for_pending_refund_disputed", "charge_disputed", "refund_disputed_payment":
-		return "Respond to the dispute in Stripe, and repay nothing while it is open. " +
-			"Once it has closed, refund whatever is still owed."
+		return "If the dispute is open, respond to it in Stripe and repay nothing. " +
+			"If you have won it, refund again. If you have lost it, repay what is still owed another way."
 	case "merchant_request":
 		return "If the refund was not meant to be paid, mark the payment as settled with 0. Otherwise refund again."
 	}

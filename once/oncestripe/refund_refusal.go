@@ -14,8 +14,8 @@ import (
 var refusalDetails = map[string]string{
 	"balance_insufficient":    "the Stripe balance is too low; add funds and request the refund again",
 	"charge_already_refunded": "the payment has already been refunded in full",
-	"charge_disputed":         "the payment is disputed and cannot be refunded",
-	"refund_disputed_payment": "the payment is disputed and cannot be refunded",
+	"charge_disputed":         "Stripe refused the refund because the payment was disputed",
+	"refund_disputed_payment": "Stripe refused the refund because the payment was disputed",
 	"charge_not_refundable":   "Stripe does not allow this payment to be refunded",
 	"earlier_refund_failed":   "Stripe refuses to refund this payment because an earlier refund of it has failed",
 	"payment_not_captured":    "the payment has not been paid or captured",

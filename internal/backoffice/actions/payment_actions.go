@@ -116,7 +116,7 @@ var refund = definition{
 		available.Amount -= t.awaitingApproval
 		description := fmt.Sprintf("Refunds up to %s of the %s captured.", available, t.payment.Amount)
 		if t.held != t.payment.Refundable() {
-			description += " A chargeback has taken part of the payment, and Stripe refuses refunds while it is open."
+			description += " A chargeback has taken part of the payment, so Stripe may refuse unless you win it."
 		}
 		if t.awaitingApproval > 0 {
 			pending := money.Money{Amount: t.awaitingApproval, Currency: available.Currency}
