@@ -40,6 +40,10 @@ type Exceptions struct {
 	PendingRefunds int64 `json:"pending_refunds"`
 	// PendingCursor is the ListFilter.After at which those refunds start, or 0 if there are none.
 	PendingCursor int64 `json:"-"`
+	// PendingOrphans counts the PendingRefunds that have no payment, and so are in no list.
+	PendingOrphans int64 `json:"-"`
+	// PendingOrphan is the PaymentIntent ID of one of them.
+	PendingOrphan string `json:"-"`
 }
 
 // ByType returns the count of every type, including those that are zero.
@@ -57,7 +61,9 @@ func (e Exceptions) ByType() map[ExceptionType]int64 {
 // isOverdueRefund is true if the row r of refunds is an ExceptionPendingRefund. A refund that the shop has requested
 // needs no exception, because its operation has a deadline.
 const isOverdueRefund = `r.state = 'requested' AND r.op_key IS NULL
-	AND coalesce(r.provider_created_at, r.created_at) < (SELECT clock_timestamp() - interval '7 days')`
+	AND coalesce(r.provider_created_at, r.created_at) < ` + overdueCutoff
+
+const overdueCutoff = `(SELECT clock_timestamp() - interval '7 days')`
 
 // OpenExceptions counts the open exceptions. It reads none that has ended.
 func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
@@ -76,6 +82,11 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 			SELECT * FROM refunds WHERE state = 'requested'
 		), overdue AS (
 			SELECT id FROM requested_refunds r WHERE `+isOverdueRefund+`
+		), overdue_orphans AS (
+			SELECT provider_ref
+			FROM unclaimed_intents u
+			WHERE refund_pending_since < `+overdueCutoff+`
+				AND NOT EXISTS (SELECT FROM payments WHERE provider_ref = u.provider_ref OFFSET 0)
 		)
 		SELECT (SELECT count(*) FROM actionable_disputes),
 			(SELECT count(*) FROM payment_reviews WHERE `+isOpenReview+`),
@@ -84,8 +95,10 @@ func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
 			(SELECT count(*) FROM expiring),
 			(SELECT coalesce(max(id) + 1, 0) FROM expiring),
 			(SELECT count(*) FROM actionable_disputes WHERE `+isInquiry+`),
-			(SELECT count(*) FROM overdue),
-			(SELECT coalesce(max(id) + 1, 0) FROM overdue)`)
+			(SELECT count(*) FROM overdue) + (SELECT count(*) FROM overdue_orphans),
+			(SELECT coalesce(max(id) + 1, 0) FROM overdue),
+			(SELECT count(*) FROM overdue_orphans),
+			(SELECT coalesce(min(provider_ref), '') FROM overdue_orphans)`)
 	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Exceptions])
 	if err != nil {
 		return open, fmt.Errorf("counting payment exceptions: %w", err)

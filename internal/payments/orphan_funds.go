@@ -20,6 +20,8 @@ type funds struct {
 	disputes []*sdk.Dispute
 	failure  refundFailure // of the latest refund
 	readAt   time.Time     // the database's clock before the first request
+
+	pendingSince time.Time // when the oldest pending refund that was made in Stripe was created; zero if there is none
 }
 
 // readFunds reads a PaymentIntent's funds from Stripe. pi may be an outdated copy.
@@ -44,6 +46,11 @@ func (c *Comparer) readFunds(ctx context.Context, pi *sdk.PaymentIntent) (f fund
 	}
 	if len(refunds) > 0 {
 		f.failure = failureOfRefund(refunds[0])
+	}
+	for _, r := range refunds { // newest first
+		if refundState(r) == StateRequested && stripe.OperationOf(r) == "" {
+			f.pendingSince = time.Unix(r.Created, 0)
+		}
 	}
 	returned := stripe.TotalRefunded(refunds)
 	err = c.gateway.DisputesOf(ctx, pi.ID, func(d *sdk.Dispute) error {
@@ -73,9 +80,10 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, d disposition) (Orphan
 	// finalized_at also counts as the time of a read.
 	tag, err := tx.Exec(ctx, `
 		UPDATE unclaimed_intents
-		SET read_at = $2, held = $3, uncaptured = $4, refund_failure_code = $6
+		SET read_at = $2, held = $3, uncaptured = $4, refund_failure_code = $6, refund_pending_since = $7
 		WHERE provider_ref = $1 AND greatest('-infinity', read_at, CASE WHEN $5 THEN finalized_at END) < $2`,
-		pi.ID, f.readAt, f.held, uncaptured, before.State == OrphanReturned, f.failure.code)
+		pi.ID, f.readAt, f.held, uncaptured, before.State == OrphanReturned,
+		f.failure.code, zeronull.Timestamptz(f.pendingSince))
 	if err != nil {
 		return "", fmt.Errorf("recording the funds of %s: %w", pi.ID, err)
 	}

@@ -73,8 +73,10 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		"Find out who paid. Return the payment, or mark it as settled if they have the goods or were repaid. "+
 			adviceOrphanChargeback,
 		"/admin/payments/orphans")
-	add(e.PendingRefunds, "refund has", "refunds have", "been pending for over a week",
+	add(e.PendingRefunds-e.PendingOrphans, "refund has", "refunds have", "been pending for over a week",
 		advicePendingRefund, fmt.Sprintf("/admin/refunds?state=requested&after=%d", e.PendingCursor))
+	add(e.PendingOrphans, "orphan payment has", "orphan payments have", "had a refund pending for over a week",
+		"Start with "+e.PendingOrphan+". "+advicePendingRefund, "/admin/webhooks?q="+e.PendingOrphan)
 	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
 		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
 	add(e.OwedRefunds, "refund is", "refunds are", "owed",

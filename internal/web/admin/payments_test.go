@@ -108,3 +108,24 @@ func TestInquiry_IsNotShownAsAChargeback(t *testing.T) {
 		require.NotRegexp(t, "disputed|dispute needs|warning needs", ada.get("/admin"+page).want(200, want).raw)
 	}
 }
+
+func TestPendingRefund_OfAnOrphanNeedsAttentionUntilItEnds(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	intent := f.PayInStripe("")
+	f.syncIntent(intent)
+	refund := f.RefundInStripe(intent, 777)
+	f.SetRefundStatus(refund, "pending", "")
+	f.Notify("refund.created", intent)
+	require.Zero(t, f.Exceptions())
+
+	f.Advance((7*24 + 1) * time.Hour)
+	require.EqualValues(t, 1, f.Exceptions().ByType()[payments.ExceptionPendingRefund])
+	vic := f.newUser("vic", auth.Viewer)
+	vic.get(vic.get("/admin").want(200, intent).href(`#tasks li:contains("pending for over a week") a`)).
+		want(200, "refund.created")
+
+	f.SetRefundStatus(refund, "succeeded", "")
+	f.Notify("refund.updated", intent)
+	require.Zero(t, f.Exceptions())
+}
