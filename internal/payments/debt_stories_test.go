@@ -175,3 +175,15 @@ func TestSettle_AcceptsNoMoreThanThePaymentHolds(t *testing.T) {
 	require.EqualValues(t, 2000, settle(f, intent, 2000).Amount.Amount)
 	require.Empty(t, f.Debts())
 }
+
+func TestDebt_IsPaidByAChargebackThatIsRecordedBeforeTheFailure(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	intent := f.IntentID(order)
+	f.SetRefundStatus(f.Succeed(f.RequestRefund(order, "rfd_1", 1000)).ProviderRef, "failed", "declined")
+	f.SetDispute(intent, "lost", 1000)
+	f.Notify("charge.dispute.closed", intent)
+	f.Notify("refund.updated", intent)
+	require.Empty(t, f.Debts())
+}
