@@ -187,3 +187,11 @@ func TestDebt_IsPaidByAChargebackThatIsRecordedBeforeTheFailure(t *testing.T) {
 	f.Notify("refund.updated", intent)
 	require.Empty(t, f.Debts())
 }
+
+func TestDebt_EndsWithoutTheEventOfTheDisputeThatCausedIt(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	playStory(f, disputedCard, "refund:36")
+	f.RunSyncs()
+	require.Empty(t, f.Debts())
+}

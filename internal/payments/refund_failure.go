@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	sdk "github.com/stripe/stripe-go/v76"
@@ -76,9 +77,18 @@ func (o OrphanPayment) Advice() string {
 	return "The last refund did not arrive: " + cause + ". " + refundAdvice(o.FailureCode)
 }
 
+func causedByDispute(code string) bool {
+	return slices.Contains(
+		[]string{"charge_disputed", "refund_disputed_payment", "charge_for_pending_refund_disputed"}, code)
+}
+
 // refundAdvice tells an operator, in full sentences, how to pay a customer whose refund has the given FailureCode.
 func refundAdvice(code string) string {
 	const repay = "Use Mark as settled, and repay the customer another way."
+	if causedByDispute(code) {
+		return "If the dispute is open, respond to it in Stripe and repay nothing. " +
+			"If you have won it, refund again. If you have lost it, repay what is still owed another way."
+	}
 	switch code {
 	case "expired_or_canceled_card", "lost_or_stolen_card", "declined":
 		return repay + " Another refund to this card is unlikely to succeed."
@@ -86,9 +96,6 @@ func refundAdvice(code string) string {
 		return repay + " Stripe refuses further refunds."
 	case "insufficient_funds", "balance_insufficient":
 		return "Add funds to your Stripe balance, then refund again."
-	case "charge_for_pending_refund_disputed", "charge_disputed", "refund_disputed_payment":
-		return "If the dispute is open, respond to it in Stripe and repay nothing. " +
-			"If you have won it, refund again. If you have lost it, repay what is still owed another way."
 	case "merchant_request":
 		return "If the refund was not meant to be paid, mark the payment as settled with 0. Otherwise refund again."
 	}

@@ -273,6 +273,12 @@ func finalizeRefund(
 		return err
 	}
 	if refund.State == StateFailed {
+		if causedByDispute(refund.FailureCode) { // until the dispute is recorded, the refund is wrongly listed as owed
+			err := publish(ctx, tx, TopicSyncDispute, orderID, SyncRequest{PaymentIntent: refund.PaymentIntent})
+			if err != nil {
+				return err
+			}
+		}
 		return publish(ctx, tx, TopicRefundFailed, refund.OrderID, refund.params())
 	}
 	if err := warnIfSettled(ctx, tx, refund.PaymentIntent); err != nil {
