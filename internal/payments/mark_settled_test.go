@@ -133,3 +133,18 @@ func TestSettle_EndsAnAttemptThatAnOlderVersionAccepted(t *testing.T) {
 	require.Zero(t, f.Exceptions())
 	f.RequireInvariants()
 }
+
+func TestSettle_WarnsWhenADisputeMovesAnOrphansMoney(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	intent := f.PayInStripe("")
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	settle(f, intent, 777)
+	for _, status := range []string{"warning_needs_response", "needs_response", "under_review", "won"} {
+		f.SetDispute(intent, status, 0)
+		f.Notify("charge.dispute.updated", intent)
+		_, raised, err := alerts.Dismiss(t.Context(), f.Pool, "settled_payment_changed")
+		require.NoError(t, err)
+		require.Equal(t, status != "under_review", raised, status)
+	}
+}

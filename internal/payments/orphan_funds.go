@@ -15,11 +15,12 @@ import (
 
 // funds is what one read of Stripe has shown of a PaymentIntent's money.
 type funds struct {
-	intent   *sdk.PaymentIntent
-	held     int64 // authorized, or captured and neither refunded nor lost in a dispute; in minor units
-	disputes []*sdk.Dispute
-	failure  refundFailure // of the latest refund
-	readAt   time.Time     // the database's clock before the first request
+	intent    *sdk.PaymentIntent
+	held      int64 // authorized, or captured and neither refunded nor lost in a dispute; in minor units
+	disputes  []*sdk.Dispute
+	contested int64         // the part of held that open chargebacks have taken
+	failure   refundFailure // of the latest refund
+	readAt    time.Time     // the database's clock before the first request
 
 	pendingSince time.Time // when the oldest pending refund that was made in Stripe was created; zero if there is none
 }
@@ -55,6 +56,9 @@ func (c *Comparer) readFunds(ctx context.Context, pi *sdk.PaymentIntent) (f fund
 	returned := stripe.TotalRefunded(refunds)
 	err = c.gateway.DisputesOf(ctx, pi.ID, func(d *sdk.Dispute) error {
 		f.disputes = append(f.disputes, d)
+		if status := disputeStatuses[string(d.Status)]; status.taken && !status.closed {
+			f.contested += d.Amount
+		}
 		returned += stripe.ChargedBack(d, pi.AmountReceived)
 		return nil
 	})
@@ -97,7 +101,7 @@ func recordFunds(ctx context.Context, tx pgx.Tx, f funds, d disposition) (Orphan
 
 	switch {
 	case before.State == OrphanSettled:
-		if newDispute || f.held != before.Held.Amount {
+		if newDispute || f.held != before.Held.Amount || f.contested != before.Contested.Amount {
 			return OrphanSettled, warnIfSettled(ctx, tx, pi.ID)
 		}
 	case f.held > 0 && (before.State != OrphanNone || d.action == makeOrphan):

@@ -98,7 +98,7 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 
 const (
 	adviceRetrying         = "Fix the cause. Retries continue automatically."
-	adviceOrphanChargeback = "If a chargeback is open, wait for its result."
+	adviceOrphanChargeback = "If a chargeback is open, respond to it in Stripe and wait for its result."
 	advicePendingRefund    = "Check your Stripe balance: a refund stays pending while it is too low. Add funds, or " +
 		"ask Stripe support. Do not repay the customer, because the refund can still succeed."
 )

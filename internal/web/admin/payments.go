@@ -297,7 +297,7 @@ func (a *Admin) readOrphans(ctx context.Context, q query) (listResult, error) {
 			state, settle = badgeCell("authorized"), cell{}
 		case o.Contested.Amount > 0:
 			state = badgeCell("disputed")
-			giveBack = cell{Text: "Chargeback open", Note: "Do not repay"}
+			giveBack = cell{Text: "Charged back", Note: "Do not repay"}
 		case o.Disputed:
 			state = cell{Value: "disputed", Text: "inquiry", Badge: true, Tone: ui.NoticeWarn}
 		}
