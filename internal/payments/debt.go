@@ -28,10 +28,17 @@ type Debt struct {
 	Cause         string      // why the refund failed
 	Since         time.Time   // when that failure was recorded
 	FailureCode   string      // the Refund.FailureCode that decides the Advice
+	Repaid        money.Money // outside Stripe, by earlier settlements of the payment
 }
 
 // Advice tells an operator, in full sentences, how to pay the debt.
-func (d Debt) Advice() string { return refundAdvice(d.FailureCode) }
+func (d Debt) Advice() string {
+	if d.Repaid.Amount > 0 {
+		return fmt.Sprintf("The customer has already been repaid %s outside Stripe. If the failed refund was for "+
+			"the same money, settle it with 0. Otherwise: %s", d.Repaid, refundAdvice(d.FailureCode))
+	}
+	return refundAdvice(d.FailureCode)
+}
 
 // isUnpaidRefund is the condition that the refund r was refused or has failed, and was neither canceled nor abandoned.
 const isUnpaidRefund = `r.state = 'failed' AND r.failure_code IS DISTINCT FROM 'canceled'
@@ -45,7 +52,7 @@ const isUnpaidRefund = `r.state = 'failed' AND r.failure_code IS DISTINCT FROM '
 // if it may only reflect an earlier failure. That includes the refusals that 0.5.0 has recorded, which have no code.
 const selectDebts = `
 	SELECT p.provider_ref, p.public_id, p.op_key, p.order_id, (d.amount, p.currency),
-		failure.cause, failure.at, failure.code
+		failure.cause, failure.at, failure.code, (p.repaid, p.currency)
 	FROM debts d
 	CROSS JOIN LATERAL (SELECT * FROM payments WHERE id = d.payment_id OFFSET 0) p
 	CROSS JOIN LATERAL (

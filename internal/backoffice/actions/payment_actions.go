@@ -3,7 +3,6 @@ package actions
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"once"
 	"shop/internal/orders"
@@ -129,14 +128,12 @@ var refund = definition{
 		if owed := t.debt.Amount.Amount; owed > t.awaitingApproval {
 			a.Suggested = money.Money{Amount: owed - t.awaitingApproval, Currency: available.Currency}
 			a.Description += fmt.Sprintf(" The customer is owed %s from a refund that failed: %s. "+
-				"A refund first pays what is owed, so add that to the amount of any other refund.",
+				"A refund first pays what is owed. Only the rest counts as a new refund.",
 				a.Suggested, t.debt.Cause)
 			a.Warning = t.debt.Advice()
 			a.Version = fmt.Sprint(a.Suggested.Amount) // another operator may pay the debt while this form is open
-		}
-		if t.payment.Repaid.Amount > 0 {
-			a.Warning = strings.TrimSpace(fmt.Sprintf("The customer has already been repaid %s outside Stripe. "+
-				"This refund would be in addition. %s", t.payment.Repaid, a.Warning))
+		} else {
+			a.Warning = repaidWarning(t.payment) // a debt's advice includes the repayment
 		}
 		return a
 	},

@@ -173,6 +173,7 @@ func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Ac
 		return a, err
 	}
 	a.used = payment.Refunded.Amount // as for a refund
+	a.Warning = strings.TrimSpace(repaidWarning(payment) + " " + a.Warning)
 	return a, checkNoRequestPending(ctx, db, u.PaymentIntent, payment.OpKey)
 }
 
@@ -213,6 +214,14 @@ func refundedSince(ctx context.Context, db postgres.DB, settled payments.Settlem
 	return slices.ContainsFunc(refunds, func(r payments.Refund) bool {
 		return r.PaymentIntent == settled.PaymentIntent && r.CreatedAt.After(settled.SettledAt)
 	}), err
+}
+
+// repaidWarning returns a warning for a form that can pay a customer who has been repaid before, and otherwise "".
+func repaidWarning(p payments.Payment) string {
+	if p.Repaid.Amount == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The customer has already been repaid %s outside Stripe. Do not pay that again.", p.Repaid)
 }
 
 func undoWarning(repaid money.Money) string {

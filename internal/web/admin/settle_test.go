@@ -111,6 +111,8 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 	ada.post(ada.openForm(page, settleLink, "amount", "6.00")).want(303)
 	f.loseRefund(order, 500) // over the limit only together with the first repayment
 	path, form := ada.openForm(page, settleLink, "amount", "1.00")
+	ada.get(path).want(200, "already been repaid $6.00")
+	ada.get("/admin/payments/owed").want(200, "already been repaid $6.00")
 
 	refund := bob.post(refundURL(order), newForm("amount", "5.00")).redirect()
 	ada.post(path, form).want(409, "bob has requested “Refund”")
