@@ -99,6 +99,7 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, er
 		return requestApproval(ctx, tx, Approval{
 			ID: r.ID, Action: r.Name, OpKey: t.Key, SubjectType: t.SubjectType, SubjectID: t.SubjectID,
 			Money: amount, Reason: r.Reason, Tracking: r.Tracking, Consent: r.Consent,
+			Settlement: SettlementParams{Reissued: min(amount.Amount, action.Suggested.Amount)},
 		}, r.Actor)
 	}
 
@@ -180,6 +181,9 @@ func (a Action) validate(r Request) (money.Money, error) {
 	case r.Version != "" && r.Version != a.Version:
 		return money.Money{}, conflict(
 			"What the customer is owed has changed since this form was opened. Review the order and try again.")
+	case r.Settlement.Reissued > a.Suggested.Amount:
+		return money.Money{}, conflict(
+			"The customer is owed less than when this refund was requested. Reject it, and review the order.")
 	case a.Name == ReturnPayment && r.approvedBy != "" && a.Amount.Amount > r.Amount:
 		// A refund failed while this request awaited approval, so Return would now send more than was requested.
 		return money.Money{}, conflict("The payment now holds %s. Reject this request, and submit a new one.", a.Amount)

@@ -24,6 +24,9 @@ type SettlementParams struct {
 	PaymentIntent string `json:"payment_intent,omitempty"`
 	Repaid        int64  `json:"repaid,omitempty"`  // outside Stripe, in minor units
 	Version       string `json:"version,omitempty"` // the Action.Version that the actor was shown
+
+	// Reissued is for Refund instead: how much of its amount was to pay a debt, in minor units.
+	Reissued int64 `json:"reissued,omitempty"`
 }
 
 // DescribeSettle returns the MarkSettled action for a PaymentIntent, and what it would settle.

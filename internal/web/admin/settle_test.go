@@ -329,3 +329,16 @@ func TestOrphans_AdviseARepaymentOnlyOfWhatIsHeld(t *testing.T) {
 	ada.get(path).want(200, "has an open dispute", "Maximum $2.77")
 	ada.post(path, form).wantInvalid("amount")
 }
+
+func TestRefundRequest_IsNotApprovedOnceItsDebtHasBeenPaid(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, bob, order := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), f.owed(2400)
+	first := ada.post(refundURL(order), newForm("amount", "12.00")).redirect()
+	second := ada.post(refundURL(order), newForm("amount", "12.00")).redirect()
+	f.RefundInStripe(f.IntentID(order), 1200)
+	f.Notify("refund.created", f.IntentID(order))
+
+	bob.post(first, approve).want(303)
+	bob.post(second, approve).want(409, "is owed less")
+}
