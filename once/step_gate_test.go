@@ -52,6 +52,7 @@ func TestSteps_AfterAnError(t *testing.T) {
 		"same step after another":  {busy, "aba", nil, "a", "waiting snoozed"},
 		"timeout ignored":          {io.EOF, "a", nil, "a", "waiting outcome_unknown"},
 		"Decline ignored":          {declined, "a", nil, "a", "done succeeded"},
+		"Cancel ignored":           {once.Cancel(io.EOF), "a", nil, "a", "done succeeded"},
 		"error replaced":           {once.MarkStuck(io.EOF), "a", declined, "a", "done declined"},
 	} {
 		var sent string
