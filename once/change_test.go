@@ -137,3 +137,36 @@ func TestOnCommit_ThatEndsItsTransactionIsNotTakenForStalled(t *testing.T) {
 	_ = complete(op) // on a slow machine, the lease has expired by now
 	require.Equal(t, 1, f.Count(`changes`))
 }
+
+func TestOnCommit_IsRetriedAtOnceOnlyIfALockHasFailedItsTransaction(t *testing.T) {
+	f := optest.New(t)
+	raise := func(tx pgx.Tx, condition string) error {
+		_, err := tx.Exec(ctx, `DO 'BEGIN RAISE `+condition+`; END'`)
+		return err
+	}
+	for name, tc := range map[string]struct {
+		first func(pgx.Tx) error // later tries succeed
+		tries int
+		want  once.Outcome
+	}{
+		"deadlock": {
+			func(tx pgx.Tx) error { _ = raise(tx, "deadlock_detected"); return once.Decline(nil) }, 2, once.Succeeded,
+		},
+		"constraint": {func(tx pgx.Tx) error { return once.Decline(raise(tx, "check_violation")) }, 1, once.Declined},
+		"recovered in a savepoint": {func(tx pgx.Tx) error {
+			_ = pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error { return raise(tx, "lock_not_available") })
+			return nil
+		}, 1, once.Succeeded},
+		"rolled back": {func(tx pgx.Tx) error { _ = raise(tx, "lock_not_available"); return tx.Rollback(ctx) }, 1, ""},
+	} {
+		op, tries := f.Lease(f.Enqueue(name)), 0
+		op.OnCommit(func(_ context.Context, tx pgx.Tx) error {
+			if tries++; tries == 1 {
+				return tc.first(tx)
+			}
+			return nil
+		})
+		require.NoError(t, complete(op), name)
+		require.Equal(t, []any{tc.want, tc.tries}, []any{f.Read(op.Key).Outcome, tries}, name)
+	}
+}

@@ -2,6 +2,7 @@ package once_test
 
 import (
 	"context"
+	"errors"
 	"math"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 
 	"once"
 	"once/internal/optest"
+	"once/internal/store"
 )
 
 func TestEnqueue_DetectsConcurrentFingerprintConflict(t *testing.T) {
@@ -127,6 +129,13 @@ func TestEnqueue_RefusesAnIdentityThatJSONLoses(t *testing.T) {
 	kind := once.NewKind[bill, string]("bill", func(b bill) once.ID { return once.ID{"sub": b.Sub, "month": b.month} })
 	_, err := kind.Enqueue(ctx, f.Client, bill{"sub_1", "2026-05"}, nil)
 	require.ErrorContains(t, err, "unexported")
+
+	type tagged struct {
+		Month string `json:"-"`
+	}
+	_, err = once.NewKind[tagged, string]("bill", func(b tagged) once.ID { return once.ID{"month": b.Month} }).
+		Enqueue(ctx, f.Client, tagged{"2026-05"}, nil)
+	require.ErrorContains(t, err, "identity")
 	require.Zero(t, f.Count(`operations`))
 }
 
@@ -149,4 +158,13 @@ func TestKind_KeepsParametersAndResultsExact(t *testing.T) {
 	want.Large--
 	_, err = echo.Enqueue(ctx, f.Client, want, nil)
 	require.ErrorIs(t, err, once.ErrFingerprint)
+}
+
+func TestEnqueue_LeavesAForeignTransactionsOperationToTheSweeper(t *testing.T) {
+	f := withQueue(optest.New(t), func([]once.Delivery) error { return errors.ErrUnsupported })
+	require.NoError(t, pgx.BeginFunc(ctx, f.Pool, func(tx pgx.Tx) error {
+		_, err := transfer.EnqueueTx(ctx, f.Client, store.ForeignTx{Tx: tx}, params(1, 100), nil)
+		return err
+	}))
+	require.Len(t, sweep(f), 1)
 }

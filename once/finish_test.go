@@ -105,3 +105,12 @@ func TestFinish_DoesNotRetryAResultThatPostgreSQLRejects(t *testing.T) {
 	require.NoError(t, op.Finish(ctx, nil, once.Snooze(time.Second)))
 	require.Equal(t, once.Stuck, op.State)
 }
+
+func TestFinish_LetsAnAdapterReplaceAFailedChange(t *testing.T) {
+	f := optest.New(t)
+	op := f.Lease(f.Enqueue(1))
+	op.OnCommit(func(context.Context, pgx.Tx) error { return io.EOF })
+	op.Adapter().OnRelease(once.MarkStuck)
+	require.NoError(t, complete(op))
+	require.Equal(t, []any{once.Stuck, "EOF"}, []any{op.State, op.Error})
+}

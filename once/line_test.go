@@ -117,3 +117,43 @@ func TestLine_KeepsItsTurnAndItsLeaseForLongerThanTheTTL(t *testing.T) {
 	require.NoError(t, <-later)
 	require.Equal(t, 1, balance, "the commit came first")
 }
+
+func TestLine_DoesNotRetryADisplacedChangeThatHasCommitted(t *testing.T) {
+	const lock = `SELECT pg_advisory_xact_lock(1)`
+	f := optest.New(t)
+	f.Exec(`CREATE TABLE changes ()`)
+	var finishing sync.WaitGroup
+	defer finishing.Wait()
+	holder, err := f.DB.Begin(ctx)
+	require.NoError(t, err)
+	defer holder.Rollback(ctx)
+	_, err = holder.Exec(ctx, lock)
+	require.NoError(t, err)
+
+	// queued returns a lease whose change needs the lock. When the change first has a place in the line, which its
+	// longer lock timeout shows, it closes placed and sends sql before it waits. Any later try does nothing.
+	queued := func(sql string) (_ once.Lease, placed chan struct{}) {
+		lease, placed, hasPlace := f.Lease(f.Enqueue(sql)), make(chan struct{}), false
+		lease.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+			if hasPlace {
+				return nil
+			}
+			statements := lock
+			row := tx.QueryRow(ctx, `SELECT current_setting('lock_timeout')::interval > '100ms'`)
+			if assert.NoError(t, row.Scan(&hasPlace)) && hasPlace {
+				close(placed)
+				statements = sql + "; " + lock
+			}
+			_, err := tx.Exec(ctx, statements)
+			return err
+		})
+		return lease, placed
+	}
+	older, placed := queued(`SET LOCAL lock_timeout = 0`)
+	finishing.Go(func() { assert.NoError(t, complete(older)) })
+	<-placed
+
+	displaced, _ := queued(`SELECT; ROLLBACK; INSERT INTO changes DEFAULT VALUES; COMMIT`)
+	require.NoError(t, complete(displaced))
+	require.Equal(t, []any{once.ReasonTransactionEnded, 1}, []any{displaced.Reason, f.Count(`changes`)})
+}

@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"net/netip"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"once"
@@ -91,4 +93,46 @@ func TestEnqueue_RefusesParametersThatJSONLoses(t *testing.T) {
 	require.ErrorContains(t, err, "cents")
 	_, err = kind.RunTx(ctx, f.Client, bill{"b_1", 1250}, nil, nil)
 	require.ErrorContains(t, err, "cents")
+
+	// The caller's own fingerprint can cover what the JSON leaves out.
+	for i, want := range []error{nil, once.ErrFingerprint} {
+		b := bill{"b_1", 1250 + i}
+		_, err = kind.RunTx(ctx, f.Client, b, &once.TxOptions{Fingerprint: fmt.Sprintf("%064x", b.cents)},
+			func(context.Context, pgx.Tx, once.Key) (string, error) { return "", nil })
+		require.ErrorIs(t, err, want)
+	}
+}
+
+// paramsError returns the reason, if any, why value cannot be an operation's parameters.
+func paramsError[P any](value P) error {
+	_, err := once.NewKind[P, string]("bill", func(P) once.ID { return once.ID{"id": 1} }).Request(value, nil).Key()
+	return err
+}
+
+// writeOnlyMoney can be encoded, but not decoded.
+type writeOnlyMoney struct{ Cents int }
+
+func (writeOnlyMoney) MarshalJSON() ([]byte, error) { return []byte(`null`), nil }
+
+func TestRequest_AcceptsOnlyParametersThatJSONKeeps(t *testing.T) {
+	t.Parallel()
+	type Node struct {
+		*Node `json:"next"`
+		Cents int
+	}
+	require.NoError(t, paramsError(Node{&Node{Cents: 1}, 2}))
+	require.NoError(t, paramsError(netip.MustParseAddr("192.0.2.1")))
+	require.NoError(t, paramsError(map[string]any{"items": []string(nil)}))
+	require.NoError(t, paramsError(new([]int)))
+	require.NoError(t, paramsError(struct{ time.Time }{time.Now()}))
+
+	type cart struct{ Items []int }
+	type shadowed struct {
+		cart
+		Items int
+	}
+	require.ErrorContains(t, paramsError(shadowed{cart{[]int{1250}}, 1}), "all of value.cart.Items")
+	require.ErrorContains(t, paramsError(map[string]int{"caf\xe9": 1250}), "the keys of value")
+	require.ErrorContains(t, paramsError(&writeOnlyMoney{1250}), "value.Cents")
+	require.ErrorContains(t, paramsError([]any{writeOnlyMoney{1250}}), "type once_test.writeOnlyMoney")
 }

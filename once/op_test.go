@@ -156,3 +156,38 @@ func TestLease_RecordsCallsWithARejectedWrite(t *testing.T) {
 	require.Len(t, detail.Calls, 1)
 	require.Equal(t, call, detail.Calls[0].CallInfo)
 }
+
+func TestLease_SendsNothingOnceItIsKnownToBeLost(t *testing.T) {
+	f := optest.New(t)
+	lease := f.Lease(f.Enqueue(1))
+	f.MakeDue(lease.Key)
+	require.ErrorIs(t, lease.Save(ctx), once.ErrLeaseLost)
+
+	err := lease.Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
+		t.Error("a request was sent without the lease")
+		return send(ctx)
+	})
+	require.ErrorIs(t, err, once.ErrLeaseLost)
+	require.True(t, once.IsSkipped(err))
+}
+
+func TestFault_StopsEveryLaterWrite(t *testing.T) {
+	f, crash := optest.New(t), errors.New("crash")
+	config := f.Config()
+	config.Hooks.Fault = func(_ context.Context, point string) error {
+		if point == "transfer.checkpoint.after" {
+			return crash
+		}
+		return nil
+	}
+	lease := f.With(config).Lease(f.Enqueue(1))
+	require.ErrorIs(t, lease.Adapter().Track(ctx, func(ctx context.Context) (once.CallInfo, error) {
+		_ = lease.Save(ctx)
+		return send(ctx)
+	}), crash)
+
+	before := f.Read(lease.Key)
+	require.ErrorIs(t, lease.Save(ctx), crash)
+	require.ErrorIs(t, lease.Finish(ctx, nil, errSnoozed), crash)
+	require.Equal(t, before, f.Read(lease.Key))
+}

@@ -214,3 +214,62 @@ func TestRun_LeavesANewParameterToNewerWorkers(t *testing.T) {
 		require.WithinDuration(t, op.UpdatedAt, *op.DueAt, time.Minute+time.Second)
 	}
 }
+
+func TestRun_AnInterruptedHandlerCannotFail(t *testing.T) {
+	f := optest.New(t)
+	for i, tc := range []struct {
+		returns error
+		want    string
+	}{
+		{once.Fail(context.Canceled), "waiting outcome_unknown"},
+		{once.Decline(nil), "waiting outcome_unknown"},
+		{errSnoozed, "waiting snoozed"},
+		{errReview, "stuck review"},
+	} {
+		running, stop := context.WithCancel(ctx)
+		op, err := f.Handling(func(ctx context.Context, op *once.Op, _ optest.Params) (string, error) {
+			_ = callStep(ctx, op, "pay", func() error { stop(); return context.Canceled })
+			return "", tc.returns
+		}).Run(running, f.Enqueue(i), nil)
+		stop()
+		require.NoError(t, err)
+		require.Equal(t, []any{tc.want, true}, []any{describeRow(op), op.OutcomeUnknown}, tc.returns)
+	}
+}
+
+func TestRun_NeverCallsTheHandlerAfterItsChangesMayHaveCommitted(t *testing.T) {
+	f := optest.New(t).Handling(optest.Succeed)
+	key := f.Finish(f.Enqueue(1), &once.StuckError{Reason: once.ReasonTransactionEnded, OutcomeUnknown: true}).Key
+	op, err := f.Run(ctx, key, &once.RunOptions{Early: true})
+	require.NoError(t, err)
+	require.Equal(t, "stuck transaction_ended", describeRow(op))
+}
+
+func TestClaim_EarlyIsAStatusCheck(t *testing.T) {
+	f := optest.New(t)
+	for _, early := range []bool{false, true} {
+		lease, err := f.Claim(ctx, f.Enqueue(early), &once.RunOptions{Early: early})
+		require.NoError(t, err)
+		require.Equal(t, early, lease.IsStatusCheck())
+	}
+}
+
+func TestRun_IsolationRespectsALiveLease(t *testing.T) {
+	f := optest.New(t)
+	held, isolated := f.Lease(f.Enqueue(1)).Key, f.Enqueue(2)
+	f.Exec(`UPDATE operations SET failures = 3`)
+	transfer.Handle(f.Client, func(context.Context, *once.Op, optest.Params) (string, error) {
+		_, err := f.Run(ctx, held, nil)
+		assert.ErrorIs(t, err, once.ErrLeaseHeld, "during another operation's turn")
+		return "ok", nil
+	})
+	_, err := f.Run(ctx, held, nil)
+	require.ErrorIs(t, err, once.ErrLeaseHeld)
+	require.True(t, f.MustRun(isolated).Succeeded())
+}
+
+func TestClient_RefusesInvalidRegistrations(t *testing.T) {
+	f := optest.New(t).Handling(optest.Succeed)
+	require.Panics(t, func() { transfer.Handle(f.Client, optest.Succeed) })
+	require.Panics(t, func() { f.Every("scan", 0, func(context.Context) error { return nil }) })
+}

@@ -54,3 +54,28 @@ func TestEvery_GivesTasksOfTheSameNameTheirOwnTurns(t *testing.T) {
 	}
 	require.Equal(t, [3]int{1, 1, 1}, runs)
 }
+
+func TestEvery_KeepsItsTurnWhenAReleaseAddsTasks(t *testing.T) {
+	f, runs := optest.New(t), 0
+	next := f.With(f.Config())
+	next.Every("purge", time.Hour, func(context.Context) error { return nil })
+	next.Every("scan", time.Minute, func(context.Context) error { return nil })
+	for _, release := range []optest.Fixture{f, next} {
+		release.Every("scan", time.Hour, func(context.Context) error { runs++; return nil })
+		release.MustSweep()
+	}
+	require.Equal(t, 1, runs)
+}
+
+func TestAddTask_IsRunAndStoppedByTheSweeper(t *testing.T) {
+	f, stopped := optest.New(t), false
+	running, stop := context.WithCancel(ctx)
+	f.Driver().AddTask("scan", time.Hour, func(ctx context.Context) error {
+		stop()
+		<-ctx.Done()
+		stopped = f.Pool.Ping(t.Context()) == nil
+		return nil
+	})
+	f.RunSweeper(running)
+	require.True(t, stopped)
+}
