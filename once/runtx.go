@@ -25,7 +25,8 @@ type TxOptions struct {
 	// leave out data that must not be stored, and a duplicate that differs in that data is still refused.
 	Fingerprint string
 	// Tx, if set, is a READ COMMITTED transaction that the caller already has. RunTx then works in a savepoint of Tx
-	// and needs no other connection. Nothing is stored, and duplicates are in flight, until the caller commits Tx.
+	// and needs no other connection. The operation is stored only when the caller commits Tx. Until then, a duplicate
+	// waits for MaxWait and gets ErrInFlight.
 	Tx pgx.Tx
 }
 
@@ -43,8 +44,8 @@ type TxResult[R any] struct {
 // If fn returns a [FinalError], its changes are rolled back, and its result is stored with that outcome. RunTx then
 // returns no error, so check Outcome. After any other error or a crash, nothing is stored and a retry starts over.
 //
-// RunTx ends the transaction itself. tx.Commit returns an error and does nothing, and success after tx.Rollback is an
-// error. A COMMIT or ROLLBACK statement makes the operation stuck. Savepoints from tx.Begin work as usual.
+// RunTx ends tx itself. tx.Commit returns an error and does nothing, and success after tx.Rollback is an error.
+// A COMMIT or ROLLBACK statement makes the operation stuck. Savepoints from tx.Begin work as usual.
 //
 // Besides fn's errors, RunTx returns:
 //

@@ -210,8 +210,11 @@ func TestRunTx_JoinsTheCallersTransaction(t *testing.T) {
 	defer cancel()
 	_, err = transfer.RunTx(interrupted, f.Client, params(1, 100), opts,
 		func(ctx context.Context, tx pgx.Tx, key once.Key) (string, error) {
-			defer cancel()
-			return insertEffect(ctx, tx, key)
+			_, err := insertEffect(ctx, tx, key)
+			require.NoError(t, err)
+			cancel()
+			_ = tx.Rollback(ctx)
+			return "", ctx.Err()
 		})
 	require.ErrorIs(t, err, context.Canceled)
 	for _, replayed := range []bool{false, true} {

@@ -107,16 +107,12 @@ func InTx(ctx context.Context, pool *pgxpool.Pool, fn func(pgx.Tx) error) error 
 
 // InSavepoint runs fn in a savepoint of tx. If fn fails, its changes are rolled back and tx stays usable.
 func InSavepoint(ctx context.Context, tx pgx.Tx, fn func(pgx.Tx) error) error {
-	savepoint, err := tx.Begin(ctx)
+	nested, err := tx.Begin(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		// Roll back even if ctx is done. Otherwise the caller could commit a part of fn's changes.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
-		defer cancel()
-		_ = savepoint.Rollback(ctx) // does nothing after Commit
-	}()
+	savepoint := savepointTx{nested}
+	defer func() { _ = savepoint.Rollback(ctx) }() // does nothing after Commit
 	if err := fn(savepoint); err != nil {
 		return err
 	}
@@ -126,6 +122,19 @@ func InSavepoint(ctx context.Context, tx pgx.Tx, fn func(pgx.Tx) error) error {
 		return errors.New("the function ignored the error of a statement")
 	}
 	return savepoint.Commit(ctx)
+}
+
+// savepointTx is a savepoint that ends even if the context is done. pgx would send nothing but consider the savepoint
+// closed, and the outer transaction could then commit changes that were reported as failed.
+type savepointTx struct{ pgx.Tx }
+
+func (s savepointTx) Commit(ctx context.Context) error   { return detached(ctx, s.Tx.Commit) }
+func (s savepointTx) Rollback(ctx context.Context) error { return detached(ctx, s.Tx.Rollback) }
+
+func detached(ctx context.Context, end func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	return end(ctx)
 }
 
 // Backoff returns a random delay between d/2 and d, where d is base doubled once for each retry, up to limit.
