@@ -18,7 +18,7 @@ type disputeStatus struct {
 // disputeStatuses defines each status of https://docs.stripe.com/api/disputes/object. An unknown status counts as open,
 // and blocks shipment.
 //
-// The view chargebacks repeats the statuses that are taken, because the trigger that computes debts needs them.
+// The SQL view chargebacks lists the statuses with taken set, for the triggers that compute debts. Keep both the same.
 var disputeStatuses = map[string]disputeStatus{
 	"warning_needs_response": {inquiry: true, needsResponse: true},
 	"warning_under_review":   {inquiry: true},

@@ -72,7 +72,7 @@ type disposition struct {
 type unrecordedAction int
 
 const (
-	updateFunds   unrecordedAction = iota // no charge can take it, but it does not become a new orphan
+	updateFunds   unrecordedAction = iota // update its orphan if it has one, but open no new orphan
 	leaveToCharge                         // an unfinished charge will deal with it
 	seekAdoption                          // its order may take it; see requestAdoption
 	makeOrphan                            // it is an orphan for as long as it holds money

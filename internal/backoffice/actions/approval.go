@@ -301,8 +301,7 @@ func checkNoErasurePending(ctx context.Context, tx pgx.Tx, orderID int64) error 
 // checkNoRequestPending returns a Conflict if a refund, return or settlement of a PaymentIntent awaits approval.
 // Approving such a refund after a repayment would pay the customer twice. charge is empty for an orphan.
 //
-// Unlike pendingSettlement, it ignores expired requests, because the risk here is their approval, which is no longer
-// possible.
+// An expired request cannot be approved, so this check ignores it. pendingSettlement does not.
 func checkNoRequestPending(ctx context.Context, db postgres.DB, intentID string, charge once.Key) error {
 	pending, err := queryAll[Approval](ctx, db, "the pending approvals of "+intentID, `
 		SELECT action, requested_name
