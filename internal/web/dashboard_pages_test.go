@@ -30,14 +30,14 @@ func TestDashboardOverview_ShowsWhatNeedsAttention(t *testing.T) {
 	require.Contains(t, doc.Find("main .notice").Text(), "Nothing needs attention")
 	require.Equal(t, len(verify.Invariants()), doc.Find(".invariant-unknown").Length())
 
-	// Two disputes are unanswered. Of the reversed refunds, one was reissued and one is over a week old.
+	// Two disputes are unanswered. The chargebacks and the one reissue pay only a part of the failed refunds.
 	d.withSampleData().exec(`
 		INSERT INTO unclaimed_intents (provider_ref, amount, currency, note, created_at, seen_at, finalized_at)
 			SELECT id, 777, 'usd', '', now() - interval '8 days', now() - interval '8 days', finalized_at
 			FROM (VALUES ('pi_open', NULL), ('pi_returned', now())) o (id, finalized_at);
 		INSERT INTO disputes (provider_ref, order_id, payment_id, amount, currency, reason, state, evidence_due_at,
 				opened_at, closed_at)
-			SELECT status || days, order_id, id, 100, 'usd', 'fraudulent', status, now() + days * interval '1 day',
+			SELECT status || days, order_id, id, 10, 'usd', 'fraudulent', status, now() + days * interval '1 day',
 				now() - interval '8 days', CASE status WHEN 'won' THEN now() END
 			FROM payments,
 				(VALUES ('needs_response', 1), ('needs_response', -1), ('under_review', 1), ('won', 1))

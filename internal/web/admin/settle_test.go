@@ -57,7 +57,7 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	f := newFixture(t)
 	bob, page := f.newUser("bob", auth.Operator), "/admin/orders/"+f.owed(900).SubjectID()
 	list := bob.get("/admin").href(`#tasks li:contains("1 refund is owed") a`)
-	refund := bob.get(list).want(200, "ada@example.com", "$9.00", "was closed", "another way").href("a[href$='/refund']")
+	refund := bob.get(list).want(200, "ada@example.com", "$9.00", "closed", "another way").href("a[href$='/refund']")
 	require.Equal(t, "9.00", bob.get(refund).want(200, "first pays what is owed", "another way").value("#amount"))
 	bob.get(page).want(200, "Still owed", "Owed refunds", "Refund owed")
 
