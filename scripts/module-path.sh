@@ -8,6 +8,7 @@ cd "$(dirname "$0")/.."
 # and neither has an SSH alias without a domain. The URL may contain a password, so it is never printed.
 origin=$(git config --get remote.origin.url | perl -ne '
 	s{/*(\.git)?/*\s*\z}{};
+	s{(?<=[/@])(?:ssh\.|www\.)?github\.com(?:-[\w-]+)?(?=[:/])}{github.com}i; # its other hosts and usual SSH aliases
 	$host = qr{(?:[^/]*@)?([\w-]+(?:\.[\w-]+)+)};
 	print lc($1), "/$2" if m{^[\w+]+://$host(?::\d+)?/+(.+)} or m{^$host:/*(.+)};
 ')

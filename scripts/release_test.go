@@ -125,6 +125,8 @@ func TestRelease_ChoosesTheModulePath(t *testing.T) {
 		{name: "scp without a user", origin: "example.com:/Acme/store/", want: path},
 		{name: "scp with a numeric owner", origin: "git@example.com:42/store", want: "example.com/42/store"},
 		{name: "ssh alias", origin: "git@work:Acme/store", want: refused},
+		{name: "GitHub alias", origin: "git@github.com-work:acme/store.git", want: "github.com/acme/store"},
+		{name: "GitHub on port 443", origin: "ssh://git@ssh.github.com:443/acme/store", want: "github.com/acme/store"},
 		{name: "local path", origin: "backup.d/store.git", want: refused},
 		{name: "file URL", origin: "file:///srv/store.git", want: refused},
 		{name: "no origin", want: refused},
