@@ -67,6 +67,8 @@ func TestCustomRoute_RollsBackAndRetriesOnlyTheFailedEvents(t *testing.T) {
 			err = assert.AnError
 		case session == "stuck":
 			err = once.MarkStuck(assert.AnError)
+		case session == "panic":
+			panic(assert.AnError)
 		case session == "failed statement":
 			_, err = tx.Exec(ctx, `SELECT 1/0`)
 		case session == "ignored error":
@@ -78,7 +80,9 @@ func TestCustomRoute_RollsBackAndRetriesOnlyTheFailedEvents(t *testing.T) {
 		}
 		return err
 	}))
-	sessions := []string{"first", "error", "stuck", "failed statement", "ignored error", "commit", "rollback", "last"}
+	sessions := []string{
+		"first", "error", "stuck", "panic", "failed statement", "ignored error", "commit", "rollback", "last",
+	}
 	for _, id := range sessions {
 		s.pay(completed, id)
 	}
@@ -88,6 +92,8 @@ func TestCustomRoute_RollsBackAndRetriesOnlyTheFailedEvents(t *testing.T) {
 	require.ElementsMatch(t, []string{"first", "last"}, s.granted())
 
 	fixed = true
-	s.retry(s.requireAlerts(ReasonUnroutedEvent)[0])
+	for _, stuck := range s.requireAlerts(ReasonUnroutedEvent, ReasonUnroutedEvent) {
+		s.retry(stuck)
+	}
 	require.ElementsMatch(t, sessions, s.granted())
 }

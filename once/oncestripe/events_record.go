@@ -195,7 +195,14 @@ func (ev *Events) plan(r Route, e event, rec record) (work, error) {
 
 // runCustom calls a custom route's handler in a savepoint, so that tx can still record a failure and other events.
 func runCustom(ctx context.Context, tx pgx.Tx, r Route, e event, rec record) error {
-	err := store.InSavepoint(ctx, tx, func(tx pgx.Tx) error { return r.custom(ctx, store.ManagedTx{Tx: tx}, e.JSON) })
+	err := store.InSavepoint(ctx, tx, func(tx pgx.Tx) (err error) {
+		defer func() {
+			if cause := recover(); cause != nil {
+				err = once.MarkStuck(fmt.Errorf("the route panicked: %v", cause))
+			}
+		}()
+		return r.custom(ctx, store.ManagedTx{Tx: tx}, e.JSON)
+	})
 	if errors.As(err, new(*once.StuckError)) {
 		return rec.unrouted(err)
 	}
