@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v76"
@@ -236,6 +237,28 @@ func TestNew_RequiresAnInstallation(t *testing.T) {
 	require.ErrorContains(t, err, "the installation is empty")
 	_, err = New("prod", "sk_test_a", nil)
 	require.ErrorContains(t, err, "pass the API key first")
+}
+
+func TestNew_RefusesANegativeSyncRate(t *testing.T) {
+	_, err := New("sk_test_a", "prod", &Config{SyncRate: -1})
+	require.ErrorContains(t, err, "SyncRate is negative")
+}
+
+func TestDecide_SaysWhyAnOperationWaits(t *testing.T) {
+	wait := func(op once.Operation, e *Error) (snooze *once.SnoozeError) {
+		require.ErrorAs(t, Decide(&once.Op{Operation: op}, e), &snooze)
+		return snooze
+	}
+	limited := &Error{responded: true, Status: 429}
+	require.Equal(t, ReasonProviderBusy, wait(once.Operation{}, limited).Reason)
+	require.Equal(t, once.ReasonOutcomeUnknown, wait(once.Operation{OutcomeUnknown: true}, limited).Reason)
+
+	throttled := wait(once.Operation{}, Throttled(time.Hour, "the circuit is open"))
+	require.Equal(t, ReasonProviderUnavailable, throttled.Reason)
+	require.GreaterOrEqual(t, throttled.After, time.Hour)
+
+	old := once.Operation{CreatedAt: time.Now().Add(-time.Hour), UpdatedAt: time.Now()}
+	require.Less(t, wait(old, errPaced).After, 10*time.Second, "the pacer has already delayed the request")
 }
 
 // The values are those of version 0.3.0.

@@ -114,5 +114,9 @@ func TestDecide_SuspectsTheAPIKeyOnlyIfAnIDIsUnknown(t *testing.T) {
 	require.NotContains(t, Decide(nil, e).Error(), "keys")
 	e.Param, e.Message = "customer", "No such customer: 'cus_1'"
 	require.Contains(t, Decide(nil, e).Error(), "keys")
+	e.Param, e.Status = "", http.StatusNotFound
+	require.Contains(t, Decide(nil, e).Error(), "keys")
+	e.Code, e.Message = "", "Unrecognized request URL"
+	require.NotContains(t, Decide(nil, e).Error(), "keys")
 	require.NoError(t, Decide(nil, AsError(nil)))
 }
