@@ -98,3 +98,35 @@ func TestRequestShipment_KeepsARequestToAbandon(t *testing.T) {
 	require.ErrorContains(t, tryShip(f, order), "abandoned")
 	require.True(t, f.Op(key).CancelRequested)
 }
+
+func TestAbandon_OfADeletedPaymentNeedsConsent(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	respond := func(status int, code string) {
+		f.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+			http.Error(w, `{"error": {"type": "invalid_request_error", "code": "`+code+`"}}`, status)
+			return true
+		})
+	}
+	consentTo := func(op once.Operation) *onceadmin.Consent {
+		return &onceadmin.Consent{By: "ada", Token: onceadmin.Available(op, op.UpdatedAt).Abandon.ConsentToken}
+	}
+	commands := onceadmin.NewCommands(f.Pool)
+	_, key := f.Place(pt.Visa)
+	f.LoseResponse(key, pt.ConfirmIntent)
+
+	respond(http.StatusNotFound, "resource_missing")
+	require.Equal(t, once.Stuck, f.Run(key).State)
+	f.Exec(`UPDATE operations SET needs_consent = true`)
+	op := f.Op(key)
+	require.NoError(t, commands.Retry(t.Context(), op, consentTo(op)))
+	require.Equal(t, once.Stuck, f.Run(key).State, "consent to retry is not consent to abandon")
+	op = f.Abandon(key)
+	require.Equal(t, once.Stuck, op.State)
+
+	require.NoError(t, commands.Abandon(t.Context(), op, consentTo(op)))
+	respond(http.StatusTooManyRequests, "rate_limit")
+	require.Equal(t, once.Waiting, f.Run(key).State, "the payment may exist")
+	respond(http.StatusNotFound, "resource_missing")
+	require.Equal(t, once.Canceled, f.Run(key).Outcome)
+}

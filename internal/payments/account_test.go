@@ -46,7 +46,9 @@ func interceptAccount(f *paymentstest.Fixture, fn func(http.ResponseWriter) (han
 func TestAccountKey_AcceptsOnlyFirstAccountAndMode(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
-	require.NoError(t, accountKey(f.StripeURL, "sk_test_other").Check(t.Context(), f.Pool), "Check must not bind")
+	first := accountKey(f.StripeURL, "sk_test_other")
+	first.Live = true
+	require.NoError(t, first.Check(t.Context(), f.Pool), "Check must not bind")
 	requireBind(f, accountKey(f.StripeURL, restrictedKey), nil)
 	requireBind(f, accountKey(f.StripeURL, paymentstest.SecretKey), nil)
 	requireBind(f, accountKey(f.StripeURL, "sk_test_other"), payments.ErrWrongAccount)
@@ -73,6 +75,13 @@ func TestAccountKey_RecognizesUnnamedAccountByPayment(t *testing.T) {
 	requireBind(f, accountKey(f.StripeURL, "sk_test_other"), payments.ErrWrongAccount)
 	requireBind(f, accountKey(unnamed, "rk_test_other"), payments.ErrWrongAccount)
 	requireBind(f, accountKey(unnamed, paymentstest.SecretKey), nil)
+
+	// A later key names the account, and the one after it does not.
+	for _, baseURL := range []string{f.StripeURL, unnamed} {
+		rotated := accountKey(baseURL, paymentstest.SecretKey)
+		rotated.Fingerprint += baseURL
+		requireBind(f, rotated, nil)
+	}
 }
 
 func TestAccountKey_LosesRaceForFirstUse(t *testing.T) {

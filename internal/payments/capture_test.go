@@ -1,6 +1,8 @@
 package payments_test
 
 import (
+	"fmt"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
+	"shop/internal/payments/stripe"
 	"shop/internal/platform/apperr"
 )
 
@@ -20,6 +23,7 @@ func TestCapture_PartialCaptureReleasesTheRest(t *testing.T) {
 	f := pt.New(t)
 	order := f.Authorized()
 	intent := f.IntentID(order)
+	require.Contains(t, string(f.Op(payments.InitialChargeKey(order.PublicID, 1)).Result), `"authorized"`)
 	require.Empty(t, f.Charged())
 	f.RequireInvariants()
 
@@ -128,4 +132,59 @@ func TestCapture_OfTheSameAmountInStripeSucceeds(t *testing.T) {
 	require.Equal(t, 1, f.Messages(payments.TopicCaptured))
 	require.EqualValues(t, 900, f.Order(order).AmountCaptured.Amount)
 	f.RequireInvariants()
+}
+
+func TestCapture_OfAnotherAmountIsStuckUntilAbandoned(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	restore := f.Backup()
+	f.Succeed(f.RequestCapture(order, "cap_1", 1200))
+	restore()
+
+	key := f.RequestCapture(order, "cap_1", 900)
+	require.Equal(t, payments.ReasonAmountMismatch, f.Run(key).Reason)
+	require.Equal(t, orders.Authorized, f.Order(order).State)
+
+	op := f.Abandon(key)
+	require.Equal(t, once.Failed, op.Outcome, op.Error)
+	require.Contains(t, op.Error, "$12.00 was captured")
+	require.EqualValues(t, 1200, f.Order(order).AmountCaptured.Amount)
+	f.RequireInvariants()
+}
+
+func TestCapture_RefusalKeepsTheAuthorization(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	const body = `{"error": {"type": "invalid_request_error", "code": "amount_too_large", "message": "Too much"}}`
+	f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPost {
+			http.Error(w, body, http.StatusBadRequest)
+		}
+		return r.Method == http.MethodPost
+	})
+	op := f.Run(f.RequestCapture(order, "cap_1", 0))
+	require.Equal(t, once.Failed, op.Outcome)
+	require.Contains(t, op.Error, "Too much")
+	require.Equal(t, orders.Authorized, f.Order(order).State)
+}
+
+func TestSyncAuthorization_RecreatesOnlyACaptureThatTookEffect(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Authorized()
+	intent := f.IntentID(order)
+	f.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
+		fmt.Fprintf(w, `{"id": %q, "status": "canceled", "cancellation_reason": "expired", "currency": "usd",
+			"metadata": {%q: "cap_1"}}`, intent, stripe.MetadataCapture)
+		return true
+	})
+	require.NoError(t, f.Service.SyncAuthorization(t.Context(), intent))
+	require.Equal(t, orders.Canceled, f.Order(order).State)
+	captures, err := payments.Captures(t.Context(), f.Pool, order.ID)
+	require.NoError(t, err)
+	require.Len(t, captures, 1)
+	require.True(t, captures[0].Void)
+	require.Equal(t, "the authorization expired", captures[0].Reason)
 }

@@ -16,6 +16,7 @@ import (
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/money"
 )
 
 // https://github.com/theopenco/llmgateway/pull/3036, https://github.com/jackc/pgx/issues/780
@@ -207,4 +208,35 @@ func TestAdoptedTip_ContinuesOnceItsOrderIsPaid(t *testing.T) {
 	f.Succeed(initial)
 	f.RunSyncs()
 	require.True(t, f.Op(tip.OpKey).Succeeded())
+}
+
+func TestCharge_OfAWrongAmountEndsOnlyOnceReturnedOrSettled(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	wrong := money.Money{Amount: 3610, Currency: "usd"}
+	order, key := f.Place("pm_card_pendingRefund")
+	intent := chargeWrongAmount(f, key, wrong)
+	f.RunSyncs()
+	require.Equal(t, payments.Exceptions{Reviews: 1}, f.Exceptions())
+	require.Equal(t, once.Stuck, f.Op(key).State)
+
+	refund := f.RefundInStripe(intent, 3610)
+	require.Equal(t, once.Stuck, f.Retry(key).State, "a pending refund can still fail")
+	f.SetRefundStatus(refund, "succeeded", "")
+	require.Equal(t, once.Canceled, f.Retry(key).Outcome)
+	require.Contains(t, f.Order(order).Reason, "refunded in full")
+
+	order, key = f.Place(pt.Visa)
+	intent = chargeWrongAmount(f, key, wrong)
+	f.RunSyncs()
+	settle(f, intent, 3610)
+	f.RunSyncs()
+	require.Equal(t, once.Canceled, f.Op(key).Outcome)
+	require.Contains(t, f.Order(order).Reason, "settled")
+	require.Zero(t, f.Exceptions())
+
+	order, key = f.Place(pt.Visa)
+	chargeWrongAmount(f, key, wrong)
+	requireIntentFinding(f, payOrderInStripe(f, order.PublicID, ""), payments.FindingStale)
+	require.Equal(t, once.Stuck, f.Op(key).State, "a second payment does not answer the review")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	sdk "github.com/stripe/stripe-go/v76"
@@ -15,6 +16,7 @@ import (
 	"once"
 	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
+	"shop/internal/outbox"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
@@ -84,6 +86,9 @@ func TestCharge_DeclineCancelsTheIntentAndAllowsRetry(t *testing.T) {
 	require.Equal(t, once.Declined, op.Outcome)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 	require.Contains(t, f.Order(order).Reason, "insufficient funds")
+	require.Contains(t, string(op.Result), "insufficient_funds")
+	require.Equal(t, 1, f.Count(`
+		SELECT count(*) FROM charges WHERE state = 'declined' AND failure_code = 'insufficient_funds'`))
 	require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(op.ProviderRef).Status)
 	require.Empty(t, f.Charged())
 
@@ -135,10 +140,12 @@ func TestCharge_WaitsFor3DSecure(t *testing.T) {
 	approved, approvedKey := f.Place(pt.ThreeDSecure)
 	abandoned, abandonedKey := f.Place(pt.ThreeDSecure)
 	f.Advance(time.Hour) // time in the queue does not count
+	require.Equal(t, "http://shop.example/orders/"+approved.PublicID+"/return", f.Params(approvedKey).ReturnURL)
 	f.Run(approvedKey)
 	f.Run(abandonedKey)
 	f.Advance(10 * time.Minute)
 	require.True(t, payments.RequiresAction(f.Run(abandonedKey)))
+	require.False(t, payments.RequiresAction(once.Operation{State: once.Stuck, Reason: payments.ReasonRequiresAction}))
 	waiting, err := payments.OrdersRequiringAction(t.Context(), f.Pool, approved.ID, 1)
 	require.NoError(t, err)
 	require.Equal(t, map[int64]bool{approved.ID: true}, waiting)
@@ -149,6 +156,7 @@ func TestCharge_WaitsFor3DSecure(t *testing.T) {
 	f.Advance(6 * time.Minute)
 	f.Run(approvedKey)
 	require.Equal(t, once.Canceled, f.Run(abandonedKey).Outcome)
+	require.Contains(t, f.Order(abandoned).Reason, "not confirmed with the bank")
 	require.Equal(t, orders.PaymentFailed, f.Order(abandoned).State)
 	require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(f.IntentID(abandoned)).Status)
 	f.RequirePaidOnce(approved, approvedKey)
@@ -182,6 +190,7 @@ func TestCharge_PollsProcessingLessOftenWithAge(t *testing.T) {
 	freezeReads(f, "processing")
 	op := f.Run(key)
 	require.Equal(t, payments.ReasonProcessing, op.Reason)
+	require.False(t, payments.RequiresAction(op))
 	require.Less(t, op.DueAt.Sub(op.UpdatedAt), time.Minute)
 
 	f.Advance(6 * time.Hour)
@@ -209,11 +218,21 @@ func TestCharge_RejectedRequestIsStuckThenFails(t *testing.T) {
 
 		f.Exec(`UPDATE operations SET error = 'for display only' WHERE op_key = $1`, key)
 		require.Equal(t, once.Failed, f.Retry(key).Outcome)
+		require.Equal(t, "The payment could not be made.", f.Order(order).Reason)
 		require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 		if suffix == "/confirm" {
 			require.Equal(t, sdk.PaymentIntentStatusCanceled, f.Intent(op.ProviderRef).Status)
 		}
 	}
+}
+
+func TestInsertFirstAttempts_SkipsOtherTopics(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	f.InTx(func(tx pgx.Tx) error {
+		return payments.InsertFirstAttempts(t.Context(), tx, []outbox.Message{{Topic: orders.TopicPaid}})
+	})
+	require.Zero(t, f.Count(`SELECT count(*) FROM charges`))
 }
 
 // createUnderKey creates a PaymentIntent with the charge's first create key but other parameters.

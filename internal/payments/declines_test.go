@@ -24,6 +24,11 @@ func TestCharge_AlertsOnARunOfDeclines(t *testing.T) {
 	require.Zero(t, decline(10), "as many as one storefront address can cause")
 	f.Paid()
 	require.Equal(t, 1, decline(11), "one valid card does not hide the run")
+
+	f.Exec(`DELETE FROM alerts; UPDATE operations SET finished_at = finished_at - interval '1 hour'`)
+	require.Zero(t, decline(1), "old declines do not count")
+	f.Exec(`UPDATE operations SET finished_at = now(), outcome = 'canceled' WHERE outcome = 'declined'`)
+	require.Zero(t, decline(1), "other outcomes do not count")
 }
 
 func TestCharge_DeclinesAnUnknownCardWithAWarning(t *testing.T) {

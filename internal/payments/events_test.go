@@ -1,6 +1,7 @@
 package payments_test
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"net/http"
@@ -9,15 +10,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once"
 	"shop/internal/orders"
+	"shop/internal/outbox"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
 )
 
 func succeededEvent(f *paymentstest.Fixture, orderID string) stripe.Event {
@@ -66,6 +70,10 @@ func TestEvents_DropsOnlyRedundantEvents(t *testing.T) {
 	require.Len(t, events, 2)
 	for _, e := range events {
 		require.NoError(t, f.Events().Receive(t.Context(), e))
+		f.InTx(func(tx pgx.Tx) error {
+			_, err := f.Events().ReceiveFetched(t.Context(), tx, e)
+			return err
+		})
 	}
 	created := succeededEvent(f, order.PublicID)
 	created.Type = "payment_intent.created"
@@ -280,4 +288,90 @@ func TestEvents_PaymentFailedIsNotFinal(t *testing.T) {
 			f.RequirePaidOnce(order, key)
 		})
 	}
+}
+
+func TestEvents_RequestTheSyncThatReadsTheChange(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	manual, key := f.PlaceWith("", payments.Method{PaymentMethod: paymentstest.Visa, Capture: payments.CaptureManual})
+	f.LoseResponse(key, paymentstest.ConfirmIntent)
+	waiting, key := f.Place(paymentstest.ThreeDSecure)
+	f.Run(key)
+	stuck, key := f.Place(paymentstest.Visa)
+	f.Fault("invalid_request", paymentstest.ConfirmIntent, 1)
+	require.Equal(t, once.Stuck, f.Run(key).State)
+	unsent, key := f.Place(paymentstest.Visa)
+	f.Fault("invalid_request", paymentstest.CreateIntent, 0)
+	f.Run(key)
+	require.Equal(t, once.Canceled, f.Abandon(key).Outcome)
+	f.ClearFaults()
+	paid := f.Paid()
+	queued, _ := f.Place(paymentstest.Visa)
+
+	for i, tc := range []struct {
+		order             orders.Order
+		eventType, intent string // intent defaults to the order's
+		want              outbox.Topic
+	}{
+		{waiting, "payment_intent.succeeded", "", payments.TopicCheck},
+		{manual, "charge.succeeded", "", payments.TopicCheck},
+		{manual, "charge.captured", "", payments.TopicSyncAuthorization},
+		{f.Authorized(), "charge.updated", "", payments.TopicSyncAuthorization},
+		{stuck, "charge.succeeded", "", payments.TopicSyncIntent},
+		{waiting, "charge.succeeded", "pi_second", payments.TopicSyncIntent},
+		{unsent, "charge.succeeded", "pi_erased", payments.TopicSyncIntent},
+		{paid, "charge.refunded", "", payments.TopicSyncIntent},
+		{paid, "charge.dispute.created", "", payments.TopicSyncDispute},
+		{paid, "charge.updated", "", ""},
+		{waiting, "review.opened", "", ""},
+		{queued, "charge.succeeded", "", ""}, // a charge without a PaymentIntent
+	} {
+		f.Exec(`DELETE FROM outbox_messages`)
+		f.Receive(stripe.Event{
+			Type: tc.eventType, PaymentIntent: cmp.Or(tc.intent, f.IntentID(tc.order)),
+			Order: tc.order.PublicID, Payment: tc.order.PublicID,
+		})
+		var topics outbox.Topic
+		require.NoError(t, f.Pool.QueryRow(t.Context(),
+			`SELECT coalesce(string_agg(topic, ' '), '') FROM outbox_messages`).Scan(&topics))
+		assert.Equal(t, tc.want, topics, "case %d", i)
+	}
+}
+
+func TestEvents_RecheckNeedsACharge(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	orphan, _ := orphanOfLostOrder(f)
+	for _, e := range []stripe.Event{
+		{Type: "customer.created"},
+		{Type: "charge.refunded", PaymentIntent: orphan},
+		{Type: "charge.succeeded", PaymentIntent: "pi_parked", Installation: f.Installation.ID},
+	} {
+		op := f.Receive(e)
+		f.InTx(func(tx pgx.Tx) error {
+			_, err := f.Events().Recheck(t.Context(), tx, op)
+			assert.Equal(t, apperr.Conflict, apperr.KindOf(err), e.Type)
+			return nil
+		})
+		body, err := payments.ReadEventBody(t.Context(), f.Pool, op.Key)
+		require.NoError(t, err)
+		require.Zero(t, body)
+	}
+}
+
+func TestEvents_AcknowledgesNothingThatCanStillRollBack(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order, _ := f.Place(paymentstest.Visa)
+	matched, parked := succeededEvent(f, order.PublicID), succeededEvent(f, "ord_lost")
+	parked.ID = "evt_2"
+	tx, err := f.Pool.Begin(t.Context())
+	require.NoError(t, err)
+	for _, e := range []stripe.Event{matched, parked} {
+		_, err := f.Events().ReceiveFetched(t.Context(), tx, e)
+		assert.NoError(t, err)
+	}
+	assert.ErrorIs(t, f.Events().Receive(t.Context(), matched), once.ErrInFlight)
+	require.NoError(t, tx.Rollback(t.Context()))
+	require.Zero(t, f.Count(`SELECT count(*) FROM operations WHERE kind = $1`, payments.EventKind))
 }

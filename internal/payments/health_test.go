@@ -61,17 +61,21 @@ func TestHealth_CombinesLiveProcesses(t *testing.T) {
 	f.Exec(`
 		INSERT INTO provider_health (owner, breaker, since, calls, failures, seen_at)
 		VALUES ('healthy', 'closed', now(), 150, 0, now()),
-			('probing', 'half-open', now(), 50, 50, now()),
+			('probing/1', 'half-open', now(), 50, 50, now()),
+			('probing/2', 'half-open', '2020-06-01', 0, 0, now()),
+			('probing/3', 'half-open', now(), 0, 0, now()),
+			('quiet', 'closed', '2019-06-01', 0, 0, now()),
 			('expired', 'open', now(), 50, 50, now() - interval '2 hours')`)
 	health := readHealth(f)
 	require.Equal(t, stripe.BreakerHalfOpen, health.Breaker)
+	require.Equal(t, 2020, health.Since.Year())
 	require.EqualValues(t, 250, health.FailuresPerMille())
 
 	ctx, stop := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { payments.NewHealthReporter(f.Pool, f.Ops, f.Gateway, f.Log).Run(ctx) })
-	require.Eventually(t, func() bool { return len(readHealth(f).Processes) == 3 }, time.Minute, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return len(readHealth(f).Processes) == 6 }, time.Minute, 20*time.Millisecond)
 	stop()
 	wg.Wait()
-	require.Equal(t, 2, f.Count(`SELECT count(*) FROM provider_health`), "stopped and expired reports are deleted")
+	require.Equal(t, 5, f.Count(`SELECT count(*) FROM provider_health`), "stopped and expired reports are deleted")
 }

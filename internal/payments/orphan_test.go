@@ -3,6 +3,8 @@ package payments_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/postgres"
 )
@@ -290,4 +293,89 @@ func TestOrphan_AdoptedAuthorizationKeepsItsAge(t *testing.T) {
 	require.Zero(t, f.Exceptions())
 	f.Advance(49 * time.Hour)
 	require.EqualValues(t, 1, f.Exceptions().ExpiringAuthorizations)
+}
+
+func TestOrphan_ShowsWhatStripeHolds(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	synced := func(intent string) payments.OrphanPayment {
+		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+		orphan, err := payments.FindOpenOrphan(t.Context(), f.Pool, intent)
+		require.NoError(t, err)
+		return orphan
+	}
+	require.Zero(t, synced(f.PayInStripe("metadata[installation]=other")))
+
+	intent := f.PayInStripe("capture_method=manual")
+	require.Contains(t, synced(intent).Note, "(uncaptured)")
+	f.CaptureInStripe(intent, 700)
+	require.NotContains(t, synced(intent).Note, "(uncaptured)")
+	refund := f.RefundInStripe(intent, 700)
+	require.Zero(t, synced(intent))
+	f.SetRefundStatus(refund, "failed", "declined")
+	require.Equal(t, "declined", synced(intent).FailureCode)
+
+	// Only a refund made in Stripe is an exception while it is pending, because a return has an operation to watch it.
+	f.RefundInStripe(intent, 100)
+	require.EqualValues(t, 600, synced(intent).Held.Amount)
+	const slowCard = "payment_method=pm_card_pendingRefund"
+	inStripe, returned := f.PayInStripe(slowCard), f.PayInStripe(slowCard)
+	f.RefundInStripe(inStripe, 100)
+	synced(inStripe)
+	key, err := requestReturn(f, synced(returned).Intent, "act_1")
+	require.NoError(t, err)
+	require.Equal(t, once.Waiting, f.Run(key).State)
+	again, err := requestReturn(f, returned, "act_1")
+	require.NoError(t, err)
+	require.Equal(t, key, again)
+	synced(returned)
+	f.Advance(8 * 24 * time.Hour)
+	require.EqualValues(t, 1, f.Exceptions().PendingOrphans)
+	require.Equal(t, inStripe, f.Exceptions().PendingOrphan)
+
+	resolved, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckOrphan(t.Context(), "pi_deleted")
+	require.NoError(t, err)
+	require.False(t, resolved)
+}
+
+func TestReturnOrphan_ReturnsThePaymentOfAFailedCharge(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent, resend := orphanOfLostOrder(f)
+	refund := f.RefundInStripe(intent, 3600)
+	f.Notify("refund.created", intent)
+	_, charge := resend()
+	require.Equal(t, once.Canceled, f.Run(charge).Outcome)
+	f.SetRefundStatus(refund, "failed", "declined")
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+
+	key, err := requestReturn(f, intent, "act_1")
+	require.NoError(t, err)
+	f.Succeed(key)
+	require.Empty(t, f.Orphans())
+}
+
+func TestOrphan_SettledOneWarnsOnceForEachDispute(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent, _ := orphanOfLostOrder(f)
+	settle(f, intent, 0)
+	var disputes []string // newest first; the simulator allows only one
+	for i, status := range []string{"lost", "warning_needs_response"} {
+		disputes = slices.Insert(disputes, 0,
+			fmt.Sprintf(`{"id": "dp_%d", "status": %q, "amount": 100, "currency": "usd"}`, i, status))
+		list := `{"data": [` + strings.Join(disputes, ",") + `]}`
+		f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			if r.URL.Path == "/v1/disputes" {
+				fmt.Fprint(w, list)
+			}
+			return r.URL.Path == "/v1/disputes"
+		})
+		for _, want := range []bool{true, false} {
+			require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+			_, raised, err := alerts.Dismiss(t.Context(), f.Pool, "settled_payment_changed")
+			require.NoError(t, err)
+			require.Equal(t, want, raised, status)
+		}
+	}
 }
