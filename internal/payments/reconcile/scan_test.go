@@ -1,8 +1,10 @@
 package reconcile_test
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
 	"shop/internal/payments/reconcile"
+	"shop/internal/platform/apperr"
 )
 
 func compareSince(f *paymentstest.Fixture, since time.Time) reconcile.Report {
@@ -251,5 +254,75 @@ func TestReconcile_ReportsRefundMismatchWithoutRepairingIt(t *testing.T) {
 		require.Len(t, f.Reviews(), 1)
 		require.Equal(t, refund.Key, f.Reviews()[0].OpKey)
 		require.EqualValues(t, amount, f.Count(`SELECT amount FROM refunds WHERE state = $1`, state))
+	}
+
+	_, err := f.Settle(f.IntentID(order), 0)
+	require.NoError(t, err)
+	require.NoError(t, compareAll(f).Err())
+}
+
+func TestReconcile_ReportsADuplicateRefundUntilItFailsOrIsSettled(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order := f.Paid()
+	intent, key := f.IntentID(order), f.Succeed(f.RequestRefund(order, "rfd_1", 500)).Key
+	duplicate := func(intent, installation string) string {
+		var refund struct{ ID string }
+		f.API(http.MethodPost, "/v1/refunds", url.Values{
+			"payment_intent": {intent}, "amount": {"500"},
+			"metadata[operation]": {string(key)}, "metadata[installation]": {installation},
+		}, &refund)
+		return refund.ID
+	}
+	f.RefundInStripe(intent, 100)
+	f.RefundInStripe(intent, 100)
+	duplicate(f.PayInStripe("metadata[installation]=other"), "other")
+	f.SetRefundStatus(duplicate(intent, f.Installation.ID), "failed", "declined")
+	require.NoError(t, compareAll(f).Err())
+
+	id := duplicate(intent, f.Installation.ID)
+	f.RunSyncs()
+	f.Exec(`DELETE FROM payment_reviews WHERE provider_ref = $1`, id) // as if the sync had crashed after the import
+	report := compareAll(f)
+	require.Len(t, report.Duplicates, 1)
+	require.Equal(t, []string{id}, report.Reviews)
+
+	_, err := f.Settle(intent, 1)
+	require.Equal(t, apperr.Invalid, apperr.KindOf(err), "nothing is owed, so nothing can have been repaid")
+	_, err = f.Settle(intent, 0)
+	require.NoError(t, err)
+	require.NoError(t, compareAll(f).Err())
+}
+
+func TestRun_KeepsAnExceptionThatItCannotRecheck(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent := f.IntentID(f.Paid())
+	reviewed, pending := f.RefundInStripe(intent, 100), f.RefundInStripe(intent, 100)
+	f.SetRefundStatus(pending, "pending", "")
+	f.SetDispute(intent, "needs_response", 0)
+	compareAll(f)
+	f.RunSyncs()
+	f.Exec(`UPDATE refunds SET state = 'failed' WHERE provider_ref = $1`, reviewed)
+	compareAll(f)
+	before := f.Exceptions()
+	require.EqualValues(t, 1, before.Reviews)
+	f.SetRefundStatus(reviewed, "pending", "") // only the recheck retrieves it now
+
+	for _, id := range []string{reviewed, pending, f.DisputeID(intent)} {
+		for status, code := range map[int]string{http.StatusNotFound: "resource_missing", http.StatusBadRequest: ""} {
+			f.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+				if !strings.HasSuffix(r.URL.Path, id) {
+					return false
+				}
+				w.Header().Set("Request-Id", "req_1")
+				w.WriteHeader(status)
+				fmt.Fprintf(w, `{"error": {"type": "invalid_request_error", "code": %q}}`, code)
+				return true
+			})
+			_, err := newReconciler(f).All(t.Context())
+			require.Equal(t, status == http.StatusNotFound, err == nil, "%d for %s: %v", status, id, err)
+			require.Equal(t, before, f.Exceptions())
+		}
 	}
 }
