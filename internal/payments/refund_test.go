@@ -14,6 +14,7 @@ import (
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
 	"shop/internal/payments/stripe"
+	"shop/internal/platform/apperr"
 )
 
 func TestRefund_InPartsUntilNothingIsLeft(t *testing.T) {
@@ -234,4 +235,44 @@ func TestRefund_TotalsNeverExceedThePayment(t *testing.T) {
 	f.Advance(25 * time.Hour)
 	require.Equal(t, once.Canceled, f.Abandon(key).Outcome)
 	f.RequireInvariants()
+}
+
+func TestRequestRefund_SaysWhyItIsRefused(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	paid, authorized, voided := f.Paid(), f.Authorized(), f.Authorized()
+	f.Succeed(f.RequestVoid(voided, "void_1"))
+	declined, charge := f.Place(pt.Declined)
+	f.Run(charge)
+	f.RequestRefund(paid, "rfd_used", 0)
+	f.RequestCharge(paid, "pay_tip", payments.Tip, 100)
+
+	const duplicate, reused = "duplicate request", "rfd_used"
+	for i, tc := range []struct {
+		order       orders.Order
+		id, payment string
+		amount      int64
+		want        string
+	}{
+		{paid, "rfd_used", "", 0, duplicate},
+		{paid, "rfd_used", recordedRefund(f, "rfd_used").Payment, 3600, duplicate},
+		{paid, "rfd_used", "pay_tip", 0, reused},
+		{paid, "rfd_used", "", 100, reused},
+		{authorized, "rfd_used", "", 0, reused},
+		{paid, "rfd_1", "", 0, "Only $0.00"},
+		{authorized, "rfd_1", "", 0, "has not been captured"},
+		{voided, "rfd_1", "", 0, "has been voided"},
+		{declined, "rfd_1", "", 0, "has not been paid"},
+		{declined, "rfd_1", payments.InitialChargeID(charge), 0, "has not succeeded."},
+		{paid, "rfd_1", "pay_tip", 0, "has not succeeded yet"},
+		{declined, "rfd_1", "pay_tip", 0, "has no payment"},
+		{paid, "rfd_1", "pay_unknown", 0, "has no payment"},
+	} {
+		err := requestError(pt.Submit(f, payments.RequestRefund, payments.RefundRequest{
+			ID: tc.id, OrderID: tc.order.ID, Payment: tc.payment, Amount: tc.amount, Reason: "damaged", Actor: "ada",
+		}))
+		require.ErrorContains(t, err, tc.want, "case %d", i)
+	}
+	_, err := payments.FindRefund(t.Context(), f.Pool, "rfd_1")
+	require.Equal(t, apperr.NotFound, apperr.KindOf(err))
 }

@@ -73,6 +73,8 @@ func TestShipment_IsHeldForADoubtfulPaymentIntent(t *testing.T) {
 		"prv_1": {200, `{"id": "pi_1", "amount_received": 3600, "currency": "usd", "review": "prv_1"}`},
 		"fraudulent": {200, `{"id": "pi_1", "amount_received": 3600, "currency": "usd",
 			"latest_charge": {"id": "ch_1", "fraud_details": {"user_report": "fraudulent"}}}`},
+		"ch_2": {200, `{"id": "pi_1", "amount_received": 3600, "currency": "usd",
+			"latest_charge": {"id": "ch_2", "fraud_details": {"stripe_report": "fraudulent"}}}`},
 		"not find": {404, `{"error": {"type": "invalid_request_error", "code": "resource_missing"}}`},
 	} {
 		f.Intercept(func(http.ResponseWriter, *http.Request) bool { return false })
@@ -111,6 +113,10 @@ func TestShipment_IsHeldIfLessWasCapturedInStripe(t *testing.T) {
 	op := f.Run(key)
 	require.Equal(t, payments.ReasonPaymentInDoubt, op.Reason, op.Error)
 	require.Contains(t, op.Error, "Only $1.00 of $36.00")
+
+	f.RequestShipment(order)
+	require.NoError(t, tryShip(f, order), "a client's retry is a duplicate of the operator's request")
+	require.Equal(t, once.Stuck, f.Run(key).State, "a status check shows the doubts again")
 	require.True(t, shipAgain(f, order).Succeeded())
 }
 
@@ -126,4 +132,23 @@ func TestShipment_IsHeldForARefundThatARestoreErased(t *testing.T) {
 	op := f.Run(key)
 	require.Equal(t, payments.ReasonPaymentInDoubt, op.Reason, op.Error)
 	require.Contains(t, op.Error, "$35.00")
+}
+
+func TestShipment_WaitsForNeitherACanceledNorARunningRefund(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, intent := playStory(f, "pm_card_pendingRefund", "")
+	key, refund := f.RequestShipment(order), f.RefundInStripe(intent, 3600)
+	f.Notify("refund.created", intent)
+	f.SetRefundStatus(refund, "canceled", "") // no event arrives
+	f.Succeed(key)
+
+	order = f.Paid()
+	key = f.RequestShipment(order)
+	f.SetRefundStatus(f.Succeed(f.RequestRefund(order, "rfd_1", 3500)).ProviderRef, "canceled", "")
+	running := f.RequestRefund(order, "rfd_2", 100)
+	refundWithMetadata(f, order, running, 100)
+	_, err := f.Ops.Claim(t.Context(), running, nil)
+	require.NoError(t, err)
+	f.Succeed(key)
 }

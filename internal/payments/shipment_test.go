@@ -151,3 +151,33 @@ func TestShipment_ContinuesWhenItsCaptureEndsDuringARun(t *testing.T) {
 	require.NoError(t, run.Finish(t.Context(), nil, waiting))
 	require.Equal(t, once.Pending, f.Op(key).State)
 }
+
+func TestRequestShipment_IsADuplicateOnlyWithTheSameTracking(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	ship := func(number string) error {
+		return requestError(pt.Submit(f, payments.RequestShipment, payments.ShipmentRequest{
+			OrderID: order.ID, Tracking: orders.Tracking{Number: number}, Actor: "ada", Source: opstore.SourceHTTP,
+		}))
+	}
+	require.NoError(t, ship("1Z1"))
+	for range 2 {
+		require.ErrorIs(t, ship("1Z1"), errDuplicateRequest)
+		require.ErrorIs(t, ship(""), errDuplicateRequest)
+		require.ErrorContains(t, ship("1Z2"), "other tracking")
+		f.Succeed(payments.ShipmentKey(order.PublicID))
+	}
+}
+
+func TestShipment_InspectsAPaymentThatIsCapturedDuringItsRun(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order, charge := f.PlaceWith("", payments.Method{PaymentMethod: disputedCard, Capture: payments.CaptureManual})
+	f.Succeed(charge)
+	key := f.RequestShipment(order)
+	afterNextStatement(f, "FROM payments", func() { f.Succeed(latestCapture(f, order)) })
+
+	require.Equal(t, payments.ReasonAwaitingCapture, f.Run(key).Reason)
+	require.Equal(t, payments.ReasonDisputed, f.Run(key).Reason)
+}

@@ -1,6 +1,7 @@
 package payments_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httputil"
@@ -100,6 +101,8 @@ func TestSyncIntent_ReversesFailedRefund(t *testing.T) {
 			require.Equal(t, 1, f.Count(`SELECT count(*) FROM refunds`))
 			require.Equal(t, 1, f.Messages(payments.TopicRefundFailed))
 			require.Equal(t, payments.Exceptions{OwedRefunds: 1}, f.Exceptions())
+			shown := f.Count(`SELECT count(*) FROM operation_events e WHERE e::text LIKE '%was closed%'`)
+			require.Equal(t, origin == "shop", shown == 1, "the timeline of the refund's operation shows the failure")
 			f.RequireInvariants()
 
 			f.Succeed(f.RequestRefund(order, "rfd_3", 3600))
@@ -242,4 +245,36 @@ func TestCompareRefund_OpensNoReviewForAnOutdatedCopy(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, payments.FindingNone, finding)
 	require.Empty(t, f.Reviews())
+}
+
+func TestSyncAuthorization_RecordsOnlyItsEndAndOnlyOnce(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order := f.Authorized()
+	intent := f.IntentID(order)
+	sync := func() { assert.NoError(t, f.Service.SyncAuthorization(t.Context(), intent)) }
+	sync()
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	require.Equal(t, orders.Authorized, f.Order(order).State)
+
+	f.CaptureInStripe(intent, 3600)
+	afterNextResponse(f, http.MethodGet, sync)
+	sync()
+	require.Equal(t, 1, f.Messages(orders.TopicPaid))
+	f.Succeed(f.RequestShipment(order)) // a full capture in Stripe raises no doubt
+
+	orphan := f.PayInStripe("")
+	require.NoError(t, f.Service.SyncAuthorization(t.Context(), orphan))
+	require.Len(t, f.Orphans(), 1)
+}
+
+func TestSyncAuthorization_FailsIfItCannotRunTheCapture(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	order := f.Authorized()
+	f.LoseResponse(f.RequestCapture(order, "cap_1", 0), paymentstest.CaptureIntent)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	afterNextStatement(f, "^COMMIT", cancel)
+	require.ErrorIs(t, f.Service.SyncAuthorization(ctx, f.IntentID(order)), context.Canceled)
 }
