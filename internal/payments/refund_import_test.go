@@ -153,3 +153,17 @@ func TestRefund_WithAnotherAmountEndsOnlyAfterItsOutcome(t *testing.T) {
 	require.Equal(t, "declined", recordedRefund(f, "rfd_2").FailureCode)
 	require.Equal(t, payments.Exceptions{OwedRefunds: 1}, f.Exceptions())
 }
+
+func TestSyncIntent_ImportsARefundThatNamesARequestForAnotherPayment(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	key := f.RequestRefund(order, "rfd_1", 500)
+	tip := f.Succeed(f.RequestCharge(order, "pay_tip", payments.Tip, 500)).ProviderRef
+	id := refundNaming(f, tip, 500, key, "rfd_1")
+
+	require.NoError(t, f.Service.SyncIntent(t.Context(), tip))
+	require.NotEqual(t, id, f.Succeed(key).ProviderRef)
+	require.Equal(t, "pay_tip", recordedRefund(f, id).Payment)
+	require.Len(t, f.Reviews(), 1)
+}

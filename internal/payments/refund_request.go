@@ -187,7 +187,7 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 	id := r.Metadata[stripe.MetadataRefund]
 	if key, err := refunds.Key(pay.refundParams(id, r.Amount)); err == nil && key == stripe.OperationOf(r) {
 		existing, found, err := queryRefund(ctx, tx, "r.public_id = $1", id)
-		if err != nil || existing.OpKey == key && existing.State == StateRequested {
+		if err != nil || existing.OpKey == key && existing.PaymentID == pay.ID && existing.State == StateRequested {
 			return err // its operation will record it
 		}
 		if !found {
