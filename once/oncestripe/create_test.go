@@ -240,6 +240,7 @@ func TestCreate_RefusesWhatItCannotMakeSafe(t *testing.T) {
 		func() { p.Path, p.ListBy = "/v1/topups", "amount" },
 		func() { p.Path, p.ListBy = "/v1/customers/cus_1/subscriptions", "" },
 		func() { p.Params["source_transaction"] = "ch_1" },
+		func() { p.Path, p.ListBy = "/v1/transfers/tr_1/reversals", "currency" },
 		func() { p.Name = "" },
 		func() { p.APIVersion = "" },
 		func() { p.Name = "two\nlines" },
@@ -267,20 +268,28 @@ func TestCreate_NeedsANameForASecondObjectOfOneType(t *testing.T) {
 	second.Name = "bonus"
 	require.True(t, s.run().Succeeded())
 	require.Len(t, s.sim.Transfers(), 2)
+	require.Equal(t, s.sim.Transfers()[0].ID, s.get().ProviderRef)
 }
 
 func TestCreate_ListsByItsFilter(t *testing.T) {
-	s := creating(t, CreateParams{
-		Name: "plan", APIVersion: version,
-		Path: "/v1/subscriptions", Params: Params{"customer": "cus_1"}, ListBy: "customer",
+	cr := newCreator(t, CreateParams{
+		Name: "object", APIVersion: version,
+		Params: Params{"customer": "cus_1", "destination": "acct_1", "source_transaction": "ch_1"},
 	})
-	var requests []string
-	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
-		requests = append(requests, r.Method+" "+r.URL.RequestURI())
-		return next.RoundTrip(r)
+	var requested string
+	cr.intercept(func(r *http.Request, _ http.RoundTripper) (*http.Response, error) {
+		requested = r.Method + " " + r.URL.RequestURI()
+		return nil, io.EOF
 	})
-	s.run()
-	require.Equal(t, "GET /v1/subscriptions?customer=cus_1&limit=100&status=all", requests[0])
+	for _, test := range []struct{ path, listBy, query string }{
+		{"/v1/subscriptions", "customer", "customer=cus_1&limit=100&status=all"},
+		{"/v1/transfers", "destination", "destination=acct_1&limit=100"},
+		{"/v1/customers/cus_1/balance_transactions", "", "limit=100"},
+	} {
+		cr.params.Path, cr.params.ListBy = test.path, test.listBy
+		cr.run()
+		require.Equal(t, "GET "+test.path+"?"+test.query, requested)
+	}
 }
 
 func TestCreate_KeepsItsFilterOutOfErrors(t *testing.T) {

@@ -1,6 +1,7 @@
 package oncestripe
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -40,6 +41,8 @@ func TestError_Class(t *testing.T) {
 			"card error": respond(402, declined),
 			"used card":  respond(400, usedCard),
 			"used token": invalid(400, "payment_intent_confirmation_token_invalid", ""),
+			"bad token":  invalid(400, "", "confirmation_token"),
+			"bad card":   invalid(400, "", "payment_method"),
 		},
 		classUnexpectedState: {"state": invalid(400, "payment_intent_unexpected_state", "")},
 		classRetryable: {
@@ -51,6 +54,8 @@ func TestError_Class(t *testing.T) {
 		},
 		classInvalid: {
 			"key reused":        respond(400, `{"error":{"type":"idempotency_error"}}`),
+			"no code":           invalid(400, "", ""),
+			"key conflict":      respond(409, `{"error":{"type":"idempotency_error"}}`),
 			"unknown parameter": invalid(400, "parameter_unknown", "x"),
 			"amount too small":  invalid(400, "amount_too_small", "amount"),
 			"unknown token":     invalid(404, "resource_missing", "confirmation_token"),
@@ -99,6 +104,12 @@ func TestError_Class(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAsError_FindsAWrappedErrorOfTheSDK(t *testing.T) {
+	declined := &stripe.Error{HTTPStatusCode: http.StatusPaymentRequired, Code: "card_declined"}
+	err := errors.Join(io.EOF, fmt.Errorf("%w", error(nil)), &stripe.CardError{}, fmt.Errorf("charging: %w", declined))
+	require.Equal(t, "card_declined", AsError(err).Code)
 }
 
 func TestRedact(t *testing.T) {

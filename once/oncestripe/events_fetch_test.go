@@ -198,6 +198,7 @@ func TestSince_SkipsOnlyTheGapThatAnOperatorHasAccepted(t *testing.T) {
 	s.abandon(s.requireAlerts(ReasonSinceTooLate)[0])
 	s.since = s.Now()
 	s.start(completed, paidLater)
+	s.requireAlerts(ReasonSinceTooLate)
 	s.fetch()
 	s.requireAlerts(ReasonSinceTooLate)
 

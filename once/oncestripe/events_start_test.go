@@ -52,6 +52,7 @@ func TestReceiveEvents_RefusesANewCursorWhoseSinceHasPassed(t *testing.T) {
 	s.requireQuietStart(liveKey, plan, custom, running)
 	s.Advance(24 * time.Hour)
 	s.requireQuietStart(liveKey, running)
+	s.requireQuietStart("a key without a mode", custom)
 
 	renamed := running
 	renamed.Name = "renamed"
@@ -83,6 +84,13 @@ func TestReceiveEvents_ReadsBackAfterARestore(t *testing.T) {
 	require.NoError(t, err, "a running process needs no permission")
 	require.Equal(t, s.since.Unix(), cursors[0].readTo.Unix())
 	require.Equal(t, 1, s.countCursors())
+}
+
+func TestReceiveEvents_FailsIfItCannotStoreACursor(t *testing.T) {
+	s := newSeller(t)
+	s.Exec(`ALTER TABLE once_stripe_cursors ADD CONSTRAINT broken CHECK (false)`)
+	_, err := s.tryStart(s.sim.Key, s.route(completed))
+	require.ErrorContains(t, err, `"broken"`)
 }
 
 func TestReceiveEvents_OnlyWarnsOfReadingBackWithATestKey(t *testing.T) {

@@ -191,14 +191,15 @@ func TestEvents_StoreNoWorkIfAnotherProcessRecordsThemFirst(t *testing.T) {
 func TestEvents_AreStoredWithTheirWorkOrNotAtAll(t *testing.T) {
 	s := newSeller(t)
 	s.start(completed)
-	s.Exec(`ALTER TABLE operations ADD CONSTRAINT broken CHECK (kind = 'grant')`)
 	s.pay(completed, "cs_1")
-	require.ErrorContains(t, s.sim.DeliverWebhooks(s.webhook, "/"), "status 500")
 	s.Advance(time.Hour)
-	require.Error(t, s.events.Fetch(t.Context()))
-	require.Empty(t, s.list(""))
-
-	s.Exec(`ALTER TABLE operations DROP CONSTRAINT broken`)
+	for _, check := range []string{`kind = 'grant'`, `kind <> 'grant'`} {
+		s.Exec(`ALTER TABLE operations ADD CONSTRAINT broken CHECK (` + check + `)`)
+		require.ErrorContains(t, s.sim.DeliverWebhooks(s.webhook, "/"), "status 500")
+		require.ErrorContains(t, s.events.Fetch(t.Context()), `"broken"`)
+		require.Empty(t, s.list(""))
+		s.Exec(`ALTER TABLE operations DROP CONSTRAINT broken`)
+	}
 	s.fetch()
 	require.Equal(t, []string{"cs_1"}, s.granted())
 }
@@ -219,6 +220,12 @@ func TestEvents_ConflictOnlyIfAParameterDiffers(t *testing.T) {
 	s.retry(s.requireAlerts(ReasonConflictingEvent)[0])
 	alert := s.requireAlerts(ReasonConflictingEvent)[0]
 	require.Contains(t, alert.Error, fmt.Sprintf("grant %.12s, which has already succeeded", s.list("grant")[0].Key))
+
+	for _, s.plan = range []string{"removed by a release", ""} {
+		s.pay(completed, "cs_2")
+		s.deliver()
+	}
+	s.requireAlerts(ReasonConflictingEvent)
 }
 
 func TestEvents_ThatCannotBeRoutedAreStuckUntilARetry(t *testing.T) {
@@ -338,6 +345,7 @@ func TestEvents_IgnoreOtherModesAccountsAndInstallations(t *testing.T) {
 	post("connected", `"account":"acct_1",`, "")
 	post("the service's own key", "", `"metadata":{"installation":"48213"},`)
 	post("created by staging", "", `"metadata":{"installation":"staging","create_reference":"x"},`)
+	post("charged by staging", "", `"metadata":{"installation":"staging","generation":"1"},`)
 
 	s.name, s.sim.Key, s.config.AllowReadBack = "prod", "rk_live_1", true
 	s.start(completed)
@@ -361,6 +369,7 @@ func TestReceiveEvents_RefusesInvalidRoutes(t *testing.T) {
 	for want, routes := range map[string][]Route{
 		"needs a name and event types": {s.route()},
 		"get it from RouteTo":          {{Name: "a"}},
+		`"" needs a name`:              {sync("", one, completed)},
 		"needs a since":                {(&seller{}).route(completed)},
 		"is not an event type":         {s.route("invoice.*")},
 		"is a thin event":              {s.route("v1.billing.meter.no_meter_found")},
@@ -372,4 +381,5 @@ func TestReceiveEvents_RefusesInvalidRoutes(t *testing.T) {
 		_, err := mustNew("", NoInstallation, nil).ReceiveEvents(t.Context(), nil, routes...)
 		require.ErrorContains(t, err, want)
 	}
+	require.Panics(t, func() { sync("plan", nil, completed) })
 }

@@ -98,6 +98,13 @@ func TestPacer_TimesOutAndRecovers(t *testing.T) {
 		p, send := slowed(), func() *Error { return nil }
 		p.turn <- struct{}{}
 		require.Equal(t, errPaced, p.do(t.Context(), false, send))
+
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		began := time.Now()
+		require.Equal(t, errPaced, p.do(ctx, false, send))
+		require.Less(t, time.Since(began), 10*time.Second, "a wait must leave time for the request")
+
 		time.Sleep(pacingPeriod)
 		require.Nil(t, p.do(t.Context(), false, send))
 	})

@@ -56,7 +56,7 @@ func TestSync_ALongWaitNeedsAttentionOnlyAfterAFailedRead(t *testing.T) {
 	m.request("cus_failed")
 	m.runPending()
 	m.request("cus_new")
-	for range 2 * 3600 { // an hour's backlog
+	for range 4 * 3600 { // two hours' backlog
 		m.events.serviceReads.acquire(m.Now(), 2, 1)
 	}
 	for _, op := range m.list(store.EventRecordPrefix) {
@@ -67,4 +67,26 @@ func TestSync_ALongWaitNeedsAttentionOnlyAfterAFailedRead(t *testing.T) {
 	m.Advance(45 * time.Minute)
 	alert := m.requireAlerts(reasonSyncPaced)[0]
 	require.Equal(t, []string{"cus_failed", "no response"}, []string{alert.SubjectID, alert.Error})
+
+	m.request("cus_crashed")
+	key := m.list(store.EventRecordPrefix)[0].Key
+	_, err := m.Client.Claim(t.Context(), key, nil)
+	require.NoError(t, err)
+	m.Advance(5 * time.Minute)
+	_, err = m.Client.Run(t.Context(), key, nil)
+	require.NoError(t, err)
+	m.Advance(26 * time.Minute)
+	m.requireAlerts(reasonSyncPaced, reasonSyncPaced)
+}
+
+func TestSync_IsNotDelayedIfPacingIsDisabled(t *testing.T) {
+	m := newMirror(t)
+	m.config.SyncRate = 1
+	m.start()
+	m.Client.Driver().DisablePacing()
+	for range 5 {
+		require.NoError(t, visit(t.Context(), m.events, "cus_1"))
+		m.runPending()
+	}
+	require.EqualValues(t, 5, m.reads.Load())
 }

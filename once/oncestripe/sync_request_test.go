@@ -145,6 +145,34 @@ func TestSyncAndWait_CostsFewReadsForManyReloads(t *testing.T) {
 	require.LessOrEqual(t, m.reads.Load(), int32(6))
 }
 
+func TestSyncAndWait_CancelsARequestThatIsNotReadInTime(t *testing.T) {
+	m := newMirror(t)
+	m.Exec(`
+		CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql
+			AS $$ BEGIN NEW.created_at = now() - interval '10 minutes'; RETURN NEW; END $$;
+		CREATE TRIGGER delay BEFORE INSERT ON operations FOR EACH ROW EXECUTE FUNCTION delay()`)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.ErrorContains(t, m.events.SyncAndWait(ctx, "plan", "cus_1"), "not read in time")
+	require.Equal(t, once.Canceled, m.list(store.EventRecordPrefix)[0].Outcome)
+}
+
+func TestSyncAndWait_TakesOverARequestThatAnOlderWorkerHasLeft(t *testing.T) {
+	m := newMirror(t)
+	m.status.Store("active")
+	m.Exec(`
+		CREATE FUNCTION leave() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			UPDATE operations
+			SET state = 'waiting', reason = 'unknown_params', claims = 5, errors = 5, due_at = now() + '1 hour';
+			RETURN NULL;
+		END $$;
+		CREATE TRIGGER leave AFTER INSERT ON operations FOR EACH ROW EXECUTE FUNCTION leave()`)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, m.events.SyncAndWait(ctx, "plan", "cus_1"))
+	m.requireCopy("active")
+}
+
 func TestSyncAndWait_PagesNobodyIfTheReadKeepsFailing(t *testing.T) {
 	stuck := once.MarkStuck(errors.New("no account"))
 	for name, fail := range map[string]func(*once.Op) error{

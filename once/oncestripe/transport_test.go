@@ -15,6 +15,12 @@ type suspended struct{ context.Context }
 
 func (suspended) Deadline() (time.Time, bool) { return time.Now().Add(-25 * time.Hour), true }
 
+func TestTransport_NeedsNeitherADeadlineNorABaseTransport(t *testing.T) {
+	url := serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{}`)) })
+	_, err := newAPI("sk_test_a", Config{URL: url, HTTPClient: &http.Client{}}).Refunds.Get("re_1", nil)
+	require.NoError(t, err)
+}
+
 func TestTransport_RefusesRequestAfterSuspension(t *testing.T) {
 	url := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the request was sent") })
 	for _, client := range []*http.Client{nil, {}} {

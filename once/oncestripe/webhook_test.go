@@ -111,6 +111,13 @@ func TestWebhook_RefusesBlankSecretsAndLogsWrongOnes(t *testing.T) {
 	require.Contains(t, log.String(), "check the signing secret")
 }
 
+func TestVerifySignature_IgnoresABlankSecret(t *testing.T) {
+	for _, secret := range []string{"", "\n"} {
+		signed := webhook.GenerateTestSignedPayload(&webhook.UnsignedPayload{Payload: []byte("{}"), Secret: secret})
+		require.ErrorIs(t, VerifySignature(signed.Payload, signed.Header, secret), ErrSignature)
+	}
+}
+
 func TestWebhook_WakesARefundWhoseResponseHasNotArrived(t *testing.T) {
 	t.Parallel()
 	pending := *paid
