@@ -26,6 +26,12 @@ func TestCharge_AdoptsWhatAnotherAttemptHasPaid(t *testing.T) {
 			p.try(secureCard, "succeeded")
 			require.True(p.t, p.details.Adopted)
 		},
+		"a PaymentIntent that names no charge": func(p *purchase) {
+			p.plant(goodCard)
+			p.report("retrieve", "latest_charge", nil)
+			p.try(withoutCard, "succeeded")
+			require.Equal(p.t, 1, p.details.NextGeneration)
+		},
 		"a payment with other parameters": func(p *purchase) {
 			p.try(goodCard, "succeeded")
 			p.payment.Description = "changed"
@@ -158,6 +164,13 @@ func TestCharge_AdoptsOnlyItsOwnPayment(t *testing.T) {
 			p.try(withoutCard, "stuck customer_mismatch")
 			p.history.Known = []string{id}
 			p.try(withoutCard, "succeeded")
+		},
+		"a guest has just paid, and signs up": func(p *purchase) {
+			p.try(goodCard, "succeeded")
+			p.erase()
+			p.signUp()
+			p.try(goodCard, "stuck customer_mismatch")
+			p.requireIntents("succeeded")
 		},
 		"a declined guest may sign up": func(p *purchase) {
 			p.try(declinedCard, "declined generic_decline")
