@@ -127,6 +127,11 @@ func TestEvents_StoresRedactedBody(t *testing.T) {
 	require.NoError(t, err)
 	require.JSONEq(t, `{"a":[{"billing_details":"[redacted]","b":"name"}],"email":null,"name":"[redacted]"}`, body.Text)
 
+	event.ID, event.Body = "evt_values", []byte(`{"a": "name", "b": ["email", "phone"]}`)
+	body, err = payments.ReadEventBody(t.Context(), f.Pool, f.Receive(event).Key)
+	require.NoError(t, err)
+	require.JSONEq(t, string(event.Body), body.Text, "only the names of members count")
+
 	event.ID, event.Payment, event.Body = "evt_parked", "", []byte(strings.Repeat("€", 30_000))
 	body, err = payments.ReadEventBody(t.Context(), f.Pool, f.Receive(event).Key)
 	require.NoError(t, err)

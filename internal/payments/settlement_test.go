@@ -181,3 +181,19 @@ func TestOrphanPayment_AdvisesRepayingOnlyAfterAFailedRefund(t *testing.T) {
 		require.Empty(t, orphan.Advice(), "%+v", orphan)
 	}
 }
+
+func TestSettle_RepaysOnlyWhatAChargebackHasLeftOfAnOrphan(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	intent := f.PayInStripe("amount=1000")
+	for _, step := range []struct {
+		status string
+		left   int64
+	}{{"warning_needs_response", 1000}, {"needs_response", 700}, {"lost", 700}} {
+		f.SetDispute(intent, step.status, 300)
+		require.NoError(t, f.Service.SyncDispute(t.Context(), payments.SyncRequest{PaymentIntent: intent}))
+		unsettled, err := payments.FindUnsettled(t.Context(), f.Pool, intent)
+		require.NoError(t, err)
+		require.Equal(t, step.left, unsettled.MaxRepaid.Amount, step.status)
+	}
+}

@@ -261,6 +261,7 @@ func TestSyncAuthorization_RecordsOnlyItsEndAndOnlyOnce(t *testing.T) {
 	afterNextResponse(f, http.MethodGet, sync)
 	sync()
 	require.Equal(t, 1, f.Messages(orders.TopicPaid))
+	require.Zero(t, f.Messages(payments.TopicSyncIntent), "there is no refund to import")
 	f.Succeed(f.RequestShipment(order)) // a full capture in Stripe raises no doubt
 
 	orphan := f.PayInStripe("")

@@ -45,6 +45,7 @@ func TestReconcile_FinishesChargeWithoutWebhooks(t *testing.T) {
 	report := compareAll(f)
 	require.Empty(t, report.Charges)
 	require.NoError(t, report.Err())
+	require.Zero(t, f.Count(`SELECT count(*) FROM payment_reviews`), "a matching payment is never under review")
 }
 
 func TestReconcile_SyncsCapture(t *testing.T) {
