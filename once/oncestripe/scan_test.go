@@ -43,6 +43,14 @@ func TestSearch_MissesNoPayment(t *testing.T) {
 			p.payment.Since = time.Time{}
 			p.try(goodCard, "stuck customer_mismatch")
 		},
+		"of a guest who paid through another process": func(p *purchase) {
+			p.try(goodCard, "succeeded")
+			p.client = newClient(p.sim, Config{})
+			p.Advance(25 * time.Hour)
+			p.signUp()
+			p.payment.Since = time.Time{}
+			p.try(secureCard, "stuck customer_mismatch")
+		},
 		"that an unfinished pass has skipped": func(p *purchase) {
 			p.stopAfter("create", goodCard)
 			p.Advance(time.Hour)
