@@ -204,6 +204,7 @@ func TestAdoptedTip_ContinuesOnceItsOrderIsPaid(t *testing.T) {
 	require.NoError(t, err)
 	f.LoseResponse(initial, pt.ConfirmIntent)
 	require.Equal(t, once.Waiting, f.Run(tip.OpKey).State)
+	f.Exec(`DELETE FROM outbox_messages`) // so that only the initial charge can wake the tip
 
 	f.Succeed(initial)
 	f.RunSyncs()

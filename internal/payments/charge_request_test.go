@@ -95,6 +95,7 @@ func TestRequests_AreDuplicatesOnlyIfTheyMatch(t *testing.T) {
 	}
 
 	require.ErrorContains(t, tryCapture(f, order, "cap_1", 0), "already been captured")
+	require.ErrorContains(t, tryVoid(f, f.Paid(), "void_1"), "already been captured")
 	void := f.RequestVoid(other, "void_1")
 	require.ErrorContains(t, tryCapture(f, other, "cap_1", 0), "in progress: void_1")
 	f.Succeed(void)
