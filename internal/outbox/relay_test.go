@@ -172,6 +172,40 @@ func TestRelay_WakeSkipsThePollInterval(t *testing.T) {
 	}
 }
 
+func TestRelay_PollsForMessagesOfOtherProcesses(t *testing.T) {
+	f := newFixture(t)
+	go outbox.NewRelay(f.pool, f.dispatch, outbox.RelayOptions{PollInterval: time.Millisecond}).Run(t.Context())
+	for want := 1; want <= 2; want++ {
+		require.NoError(t, f.begin("a").Commit(ctx))
+		require.Eventually(t, func() bool { return len(f.delivered()) == want }, time.Minute, 5*time.Millisecond)
+	}
+}
+
+func TestRelay_ContinuesAfterAFullBatch(t *testing.T) {
+	f := newFixture(t)
+	f.exec(`
+		INSERT INTO outbox_messages (topic, subject_type, subject_id, payload)
+		SELECT 'note.created', 'note', n, '{}' FROM generate_series(1, 501) n`)
+	go f.relay.Run(t.Context())
+	require.Eventually(t, func() bool { return len(f.delivered()) == 501 }, time.Minute, 20*time.Millisecond)
+}
+
+func TestRelay_ReportsAFailureToLockAndParksNothing(t *testing.T) {
+	f := newFixture(t, "poison")
+	f.exec(`
+		CREATE SEQUENCE locks;
+		ALTER TABLE outbox_messages ADD CONSTRAINT broken CHECK (dispatched_at IS NULL OR nextval('locks') = 1)`)
+	f.poison = func(context.Context, pgx.Tx) error { return errors.New("no route") }
+	// Only the first lock succeeds, so the first run fails at its individual retry, and the second at its batch.
+	for range 2 {
+		_, err := f.relay.RunOnce(ctx)
+		require.ErrorContains(t, err, "broken")
+	}
+	entry, err := outbox.NewQueries(f.pool).Get(ctx, 1)
+	require.NoError(t, err)
+	require.Equal(t, outbox.StatusPending, entry.Status())
+}
+
 func TestRepublish_RestartsLagAndRetention(t *testing.T) {
 	f := newFixture(t, "a", "b")
 	f.runOnce()
