@@ -128,7 +128,7 @@ func TestConsent_IsRequiredStoredAndCoversOnlyWhatWasSeen(t *testing.T) {
 	late := submit(form)
 	f.Advance(10 * time.Hour)
 	refused(late, "expired")
-	requireKind(t, apperr.Conflict, f.try(form))
+	requireConflict(t, "expired", f.try(form))
 
 	stale := submit(f.consenting(actions.Retry, key))
 	f.Run(key)
@@ -164,6 +164,7 @@ func TestConsent_FromBeforeARestoreExpires(t *testing.T) {
 		err := f.try(form)
 		requireKind(t, apperr.Conflict, err)
 		require.ErrorContains(t, err, "expired")
+		require.NotContains(t, err.Error(), "Reject", "nothing awaits approval")
 	}
 	require.Equal(t, before, f.Op(key))
 }

@@ -16,9 +16,7 @@ var tenDollars = map[string]int64{"usd": 1000}
 
 func (f *fixture) requestRefundApproval(key once.Key, amount int64) string {
 	f.T.Helper()
-	r := refund(key, amount)
-	require.True(f.T, f.perform(r).AwaitingApproval)
-	return r.ID
+	return f.submit(refund(key, amount)).ID
 }
 
 func TestDualApproval_CountsEarlierRefunds(t *testing.T) {
@@ -51,6 +49,8 @@ func TestDualApproval_CoversPartialCapturesAndUnlistedCurrencies(t *testing.T) {
 	capture := request(actions.Capture, chargeOf(f.Authorized()))
 	capture.Amount = 100
 	require.True(t, f.perform(capture).AwaitingApproval)
+	require.Zero(t, f.describe(actions.Capture, capture.Key).ApprovalThreshold)
+	require.ErrorIs(t, f.try(capture), actions.ErrTokenReused)
 
 	f = newFixtureWithLimits(t, map[string]int64{"eur": 1000})
 	f.requestRefundApproval(f.paidCharge(), 1)

@@ -3,7 +3,6 @@ package actions_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -107,12 +106,7 @@ func TestErase_DoesNotWaitForAFullMailbox(t *testing.T) {
 			_, err := f.Ops.Run(t.Context(), receipt.Key, &once.RunOptions{Early: true})
 			retried <- err
 		}()
-		require.Eventually(t, func() bool {
-			return f.Count(`
-				SELECT count(*)
-				FROM pg_stat_activity
-				WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
-		}, 20*time.Second, 10*time.Millisecond, "a retry must wait for the erasure")
+		f.awaitLockWaiter() // the retry must wait for the erasure
 		return nil
 	})
 	require.NoError(t, <-retried)
@@ -173,15 +167,11 @@ func (f *fixture) correctEmail(orderID int64, email string) error {
 func TestCorrectEmail_CannotRedirectAnErasureAwaitingApproval(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
-	order, r := f.Paid(), request(actions.EraseCustomer, "")
-	r.Actor = root
-	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
-	f.InTx(func(tx pgx.Tx) error {
-		_, err := f.actions.RequestErasure(t.Context(), tx, order.ID, r)
-		return err
-	})
+	order := f.Paid()
+	id, err := f.requestErasure(order)
+	require.NoError(t, err)
 	requireKind(t, apperr.Conflict, f.correctEmail(order.ID, "victim@example.com"))
-	require.NoError(t, f.step(f.actions.Reject, r.ID, bob))
+	require.NoError(t, f.step(f.actions.Reject, id, bob))
 	require.NoError(t, f.correctEmail(order.ID, "victim@example.com"))
 }
 

@@ -1,17 +1,20 @@
 package actions_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"once"
+	"once/onceadmin"
+	"once/oncehttp"
 	"shop/internal/backoffice/actions"
-	"shop/internal/backoffice/auth"
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
+	"shop/internal/requests"
 )
-
-var root = auth.Actor{ID: "usr_root", Name: "Root", Role: auth.Admin}
 
 func TestErasure_WarnsOnlyAboutOrdersThatCanStillShip(t *testing.T) {
 	t.Parallel()
@@ -54,4 +57,65 @@ func TestErase_CannotBlankTextThatAnAddressQuotes(t *testing.T) {
 	})
 	require.Equal(t, 1, f.audited(`reason = '[erased]' AND subject_id = $1`, planted.SubjectID()))
 	require.Equal(t, 1, f.audited(`reason ~ 'erased'`))
+}
+
+func (f *fixture) requestErasure(order orders.Order) (id string, err error) {
+	r := request(actions.EraseCustomer, "")
+	r.Actor = root
+	f.Exec(`UPDATE outbox_messages SET dispatched_at = now()`)
+	return r.ID, pgx.BeginFunc(f.T.Context(), f.Pool, func(tx pgx.Tx) error {
+		_, err := f.actions.RequestErasure(f.T.Context(), tx, order.ID, r)
+		return err
+	})
+}
+
+func TestRequestErasure_WaitsForApprovalAndLeavesNoCopy(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	order := f.Paid()
+	for _, body := range []string{`{"id": %q, "email": %q}`, `{"order": %q, "reason": %q}`} {
+		response := oncehttp.Response{Body: fmt.Sprintf(body, order.PublicID, order.Email)}
+		stored := f.Op(f.markStuck(f.plan(requests.RequestKind, struct{}{})))
+		require.NoError(t, onceadmin.NewCommands(f.Pool).Resolve(t.Context(), stored,
+			onceadmin.Resolution{Outcome: once.Succeeded, Result: response, Note: "an API response"}))
+	}
+	id, err := f.requestErasure(order)
+	require.NoError(t, err)
+	require.False(t, f.Order(order).Erased())
+	require.NoError(t, f.correctEmail(order.ID, order.Email), "the same address redirects nothing")
+
+	require.NoError(t, f.step(f.approve, id, bob))
+	require.NotContains(t, dbtest.Dump(t, f.Pool), order.Email)
+	require.True(t, f.Order(order).Erased())
+	require.Equal(t, 1, f.audited(`action = 'erase_customer' AND after ->> 'approved_by' = 'Bob'`))
+	require.Zero(t, f.audited(`after ? 'amount'`))
+
+	_, err = f.requestErasure(order)
+	require.ErrorIs(t, err, actions.ErrNoCustomer)
+	_, err = actions.DescribeErasure(t.Context(), f.Pool, order.Email)
+	require.ErrorIs(t, err, actions.ErrNoCustomer)
+}
+
+func TestRequestErasure_WaitsForWorkInFlight(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	order := f.Authorized()
+	shown, err := actions.DescribeErasure(t.Context(), f.Pool, order.Email)
+	require.NoError(t, err)
+	require.Contains(t, shown.Unavailable, "pending order.placed message")
+	for _, state := range []orders.State{orders.NeedsReview, orders.Authorized} {
+		f.Exec(`UPDATE orders SET state = $1`, state)
+		_, err = f.requestErasure(order)
+		requireConflict(t, "has the state "+string(state), err)
+	}
+
+	f.Succeed(f.RequestCapture(order, "cap_1", 0))
+	key := f.RequestRefund(order, "rfd_1", 100)
+	_, err = f.requestErasure(order)
+	requireConflict(t, "pending refund operation", err)
+
+	f.Succeed(key)
+	_, err = f.requestErasure(order)
+	require.NoError(t, err)
+	require.True(t, f.Order(order).Erased())
 }

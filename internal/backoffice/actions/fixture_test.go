@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -13,6 +14,7 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/audit"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/payments"
@@ -26,6 +28,8 @@ var (
 	ada = auth.Actor{ID: "usr_ada", Name: "Ada", Role: auth.Operator}
 	bob = auth.Actor{ID: "usr_bob", Name: "Bob", Role: auth.Operator}
 	vic = auth.Actor{ID: "usr_vic", Name: "Vic", Role: auth.Viewer}
+
+	root = auth.Actor{ID: "usr_root", Name: "Root", Role: auth.Admin}
 )
 
 // fixture is an installation without workers. Every order is for $36.00.
@@ -44,7 +48,7 @@ func newFixtureWithLimits(t *testing.T, dualApprovalAbove map[string]int64) *fix
 			receipts.NewSender(nil, from, f.Installation), receipts.Config{}),
 		DualApprovalAbove: dualApprovalAbove,
 	})
-	for _, a := range []auth.Actor{ada, bob, vic} {
+	for _, a := range []auth.Actor{ada, bob, vic, root} {
 		f.Exec(`INSERT INTO users (id, email, name, role) VALUES ($1, $1, $2, $3)`, a.ID, a.Name, a.Role)
 	}
 	return f
@@ -132,9 +136,20 @@ func refund(key once.Key, amount int64) actions.Request {
 	return r
 }
 
+// dispatch passes r to the method that handles its action.
+func (f *fixture) dispatch(tx pgx.Tx, r actions.Request) (actions.Result, error) {
+	switch r.Name {
+	case actions.MarkSettled:
+		return f.actions.Settle(f.T.Context(), tx, r)
+	case actions.UndoSettlement:
+		return f.actions.Undo(f.T.Context(), tx, r)
+	}
+	return f.actions.Perform(f.T.Context(), tx, r)
+}
+
 func (f *fixture) try(r actions.Request) error {
 	return postgres.InTx(f.T.Context(), f.Pool, func(tx pgx.Tx) error {
-		_, err := f.actions.Perform(f.T.Context(), tx, r)
+		_, err := f.dispatch(tx, r)
 		return err
 	})
 }
@@ -142,10 +157,38 @@ func (f *fixture) try(r actions.Request) error {
 func (f *fixture) perform(r actions.Request) (result actions.Result) {
 	f.T.Helper()
 	f.InTx(func(tx pgx.Tx) (err error) {
-		result, err = f.actions.Perform(f.T.Context(), tx, r)
+		result, err = f.dispatch(tx, r)
 		return err
 	})
 	return result
+}
+
+// submit sends a request that must need approval.
+func (f *fixture) submit(r actions.Request) actions.Approval {
+	f.T.Helper()
+	require.True(f.T, f.perform(r).AwaitingApproval)
+	a, err := f.actions.Approval(f.T.Context(), r.ID)
+	require.NoError(f.T, err)
+	return a
+}
+
+// created returns the operation that an action has planned.
+func (f *fixture) created(result actions.Result) once.Key {
+	entry, err := audit.Get(f.T.Context(), f.Pool, result.AuditID)
+	require.NoError(f.T, err)
+	key, _ := entry.After["created_operation"].(string)
+	return once.Key(key)
+}
+
+// awaitLockWaiter returns once a transaction is waiting for a lock.
+func (f *fixture) awaitLockWaiter() {
+	f.T.Helper()
+	require.Eventually(f.T, func() bool {
+		return f.Count(`
+			SELECT count(*)
+			FROM pg_stat_activity
+			WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
+	}, 20*time.Second, 10*time.Millisecond)
 }
 
 type stepFunc func(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) error
@@ -167,6 +210,12 @@ func (f *fixture) audited(where string, args ...any) int {
 func requireKind(t *testing.T, want apperr.Kind, err error) {
 	t.Helper()
 	require.Equal(t, want, apperr.KindOf(err), "error: %v", err)
+}
+
+func requireConflict(t *testing.T, message string, err error) {
+	t.Helper()
+	requireKind(t, apperr.Conflict, err)
+	require.ErrorContains(t, err, message)
 }
 
 // race calls fn n times concurrently and returns the indexes that succeeded. The others must get a Conflict error.

@@ -90,4 +90,33 @@ func TestRetryAll_MakesLateOperationsDue(t *testing.T) {
 	require.Equal(t, once.Pending, f.Op(late).State)
 	require.Equal(t, once.Waiting, f.Op(onTime).State)
 	requireKind(t, apperr.Conflict, f.retryAll(g, ada))
+	require.False(t, actions.Group{Kind: g.Kind}.AllowsRetryAll(), "an operation that never waited is already due")
+}
+
+func TestDescribeRetryAll_CountsOnlyRoutineOperations(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	const late = `state = 'waiting', due_at = now(), deadline_at = created_at, `
+	for _, test := range []struct {
+		kind, change string
+		routine      bool
+	}{
+		{receipts.Kind, `reason = 'rejected'`, true},
+		{receipts.Kind, late + `reason = 'timeout', outcome_unknown = true`, true},
+		{payments.RefundKind, `reason = 'server_error', outcome_unknown = true`, true},
+		{payments.RefundKind, `reason = 'key_expired', needs_consent = true`, false},
+		{payments.RefundKind, `reason = 'transaction_ended'`, false},
+	} {
+		op := f.Op(f.set(f.markStuck(f.plan(test.kind, nil)), test.change))
+		g := actions.Group{Kind: op.Kind, Reason: op.Reason, Stuck: op.State == once.Stuck}
+		shown, err := f.actions.DescribeRetryAll(t.Context(), g, op.UpdatedAt.Add(time.Second), ada)
+		require.NoError(t, err)
+		if test.routine {
+			require.Contains(t, shown.Description, "Runs 1 operation", test.change)
+			require.Empty(t, shown.Unavailable+shown.Warning, test.change)
+		} else {
+			require.Contains(t, shown.Warning, "skips 1 operation", test.change)
+			require.NotEmpty(t, shown.Unavailable, test.change)
+		}
+	}
 }

@@ -2,18 +2,14 @@ package admin_test
 
 import (
 	"net/url"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
-	"shop/internal/payments"
-	"shop/internal/payments/paymentstest"
 )
 
 const (
@@ -77,6 +73,7 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	bob.get(refund).want(200, "up to $28.00", "already been repaid $8.00")
 
 	path, form = bob.openForm(page, undoLink)
+	bob.get(path).want(200, "would pay them twice")
 	bob.post(path, with(form, "reason", "")).wantInvalid("reason")
 	bob.post(path, with(form, "version", "1")).want(409, "another settlement")
 	bob.post(path, form).want(303)
@@ -120,6 +117,7 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 
 	request := ada.post(path, form).redirect()
 	ada.post(path, with(form, "action_id", actions.NewID())).want(409, "ada has requested “Mark as settled”")
+	ada.get(refundURL(order)).want(200, "ada has requested “Mark as settled”")
 	bob.get(request).want(200, "Mark as settled $5.00", "$1.00 was repaid")
 	require.Len(t, f.Debts(), 1)
 	bob.post(request, approve).want(303)
@@ -129,27 +127,6 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 	require.Empty(t, f.Debts())
 	bob.post(request, approve).want(303)
 	require.Len(t, f.Debts(), 1)
-}
-
-func TestSettleRequest_HoldsOffRefundAndReturnUntilItIsDecided(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	ada := f.newUser("ada", auth.Operator)
-	f.owed(1100)
-	require.NoError(t, f.Service.SyncIntent(t.Context(), f.PayInStripe("amount=1100")))
-
-	for list, action := range map[string]actions.Name{"owed": actions.Refund, "orphans": actions.ReturnPayment} {
-		page := "/admin/payments/" + list
-		path := ada.get(page).href("a[href$='/" + string(action) + "']")
-		request := ada.post(ada.openForm(page, settleLink, "amount", "11.00")).redirect()
-		ada.get(path).want(200, "ada has requested “Mark as settled”")
-
-		f.Exec(`UPDATE approval_requests SET requested_at = requested_at - interval '2 days'`)
-		form := newForm("amount", "1.00")
-		ada.post(path, form).want(409, "ada has requested “Mark as settled”")
-		ada.post(request, reject).want(303)
-		ada.post(path, form).want(303)
-	}
 }
 
 func TestOrderPage_SettlesDuplicates(t *testing.T) {
@@ -204,66 +181,6 @@ func TestRefundForm_RefusesADebtThatWasPaidInTheMeantime(t *testing.T) {
 			ada.post(path, form).want(409, "is owed has changed")
 		})
 	}
-}
-
-func TestRefundForm_RefusesADebtThatIsPaidWhileItWaitsForThePayment(t *testing.T) {
-	t.Parallel()
-	const list = "/admin/payments/owed"
-	f := newFixtureWithoutApproval(t)
-	ada := f.newUser("ada", auth.Operator)
-	intent := f.IntentID(f.owed(900))
-	path, form := ada.openForm(list, "a[href$='/refund']", "amount", "9.00", "confirm", "on")
-
-	var refund response
-	var wg sync.WaitGroup
-	f.InTx(func(tx pgx.Tx) error {
-		u, err := payments.LockUnsettled(t.Context(), tx, intent)
-		require.NoError(t, err)
-		wg.Go(func() { refund = ada.post(path, form) })
-		f.awaitLockWaiters(1)
-		_, err = payments.Settle(t.Context(), tx, payments.SettleRequest{
-			PaymentIntent: intent, Version: u.Version, Repaid: 900, Note: "wired", Actor: "bob",
-		})
-		return err
-	})
-	wg.Wait()
-	refund.want(409, "is owed has changed")
-}
-
-func TestSettleRequest_HoldsOffShipAndRefundUntilItIsDecided(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	order := f.owed(3500)
-	ada, page := f.newUser("ada", auth.Operator), "/admin/orders/"+order.SubjectID()
-	path, form := ada.openForm(page, "a[href$='/ship']")
-	ada.get(path).want(200, "is owed $35.00")
-
-	request := ada.post(ada.openForm(page, settleLink, "amount", "36.00")).redirect()
-	ada.post(path, form).want(409, "ada has requested “Mark as settled”")
-
-	// The API and the CLI call these directly.
-	_, _, err := paymentstest.Submit(f.Fixture, payments.RequestShipment, payments.ShipmentRequest{OrderID: order.ID})
-	require.ErrorContains(t, err, "awaits approval")
-	_, _, err = paymentstest.Submit(f.Fixture, payments.RequestRefund,
-		payments.RefundRequest{ID: "rfd_1", OrderID: order.ID, Actor: "api", Reason: "again"})
-	require.ErrorContains(t, err, "awaits approval")
-
-	ada.post(request, reject).want(303)
-	ada.post(path, form).want(303)
-}
-
-func TestUndoForm_WarnsOfALaterRefund(t *testing.T) {
-	t.Parallel()
-	const warning = "refunded since"
-	f := newFixtureWithoutApproval(t)
-	ada, order := f.newUser("ada", auth.Operator), f.owed(900)
-	page := "/admin/orders/" + order.SubjectID()
-	ada.post(ada.openForm(page, settleLink, "amount", "9.00")).want(303)
-	undo := ada.get(page).href(undoLink)
-	require.NotContains(t, ada.get(undo).raw, warning)
-
-	f.Succeed(f.RequestRefund(order, "rfd_1", 900))
-	ada.get(undo).want(200, warning)
 }
 
 func TestSettleForm_ListsFailedRefundsAndNeedsApprovalForALargerRepayment(t *testing.T) {
@@ -328,17 +245,4 @@ func TestOrphans_AdviseARepaymentOnlyOfWhatIsHeld(t *testing.T) {
 	path, form := ada.openForm(list, settleLink, "amount", "2.78")
 	ada.get(path).want(200, "has an open dispute", "Maximum $2.77")
 	ada.post(path, form).wantInvalid("amount")
-}
-
-func TestRefundRequest_IsNotApprovedOnceItsDebtHasBeenPaid(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	ada, bob, order := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), f.owed(2400)
-	first := ada.post(refundURL(order), newForm("amount", "12.00")).redirect()
-	second := ada.post(refundURL(order), newForm("amount", "12.00")).redirect()
-	f.RefundInStripe(f.IntentID(order), 1200)
-	f.Notify("refund.created", f.IntentID(order))
-
-	bob.post(first, approve).want(303)
-	bob.post(second, approve).want(409, "is owed less")
 }
