@@ -99,7 +99,9 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, er
 		return requestApproval(ctx, tx, Approval{
 			ID: r.ID, Action: r.Name, OpKey: t.Key, SubjectType: t.SubjectType, SubjectID: t.SubjectID,
 			Money: amount, Reason: r.Reason, Tracking: r.Tracking, Consent: r.Consent,
-			Settlement: SettlementParams{Reissued: min(amount.Amount, action.Suggested.Amount)},
+			Settlement: SettlementParams{
+				Reissued: min(amount.Amount, action.Suggested.Amount), Reversible: !action.Irreversible,
+			},
 		}, r.Actor)
 	}
 
@@ -184,6 +186,10 @@ func (a Action) validate(r Request) (money.Money, error) {
 	case r.Settlement.Reissued > a.Suggested.Amount:
 		return money.Money{}, conflict(
 			"The customer is owed less than when this refund was requested. Reject it, and review the order.")
+	case r.Settlement.Reversible && a.Irreversible:
+		// The operation was abandoned while this Retry awaited approval. Retrying would withdraw the abandonment.
+		return money.Money{}, conflict(
+			"The operation has changed since this request. Reject it, and review the operation.")
 	case a.Name == ReturnPayment && r.approvedBy != "" && a.Amount.Amount > r.Amount:
 		// A refund failed while this request awaited approval, so Return would now send more than was requested.
 		return money.Money{}, conflict("The payment now holds %s. Reject this request, and submit a new one.", a.Amount)

@@ -27,6 +27,8 @@ type SettlementParams struct {
 
 	// Reissued is for Refund instead: how much of its amount was to pay a debt, in minor units.
 	Reissued int64 `json:"reissued,omitempty"`
+	// Reversible is for the actions on operations: the requester was not asked for Request.Confirmed.
+	Reversible bool `json:"reversible,omitempty"`
 }
 
 // DescribeSettle returns the MarkSettled action for a PaymentIntent, and what it would settle.
