@@ -41,6 +41,7 @@ func newFixture(t *testing.T, subjects ...string) *fixture {
 }
 
 func (f *fixture) dispatch(ctx context.Context, tx pgx.Tx, messages []outbox.Message) error {
+	assert.NotEmpty(f.t, messages)
 	for _, m := range messages {
 		if _, err := tx.Exec(ctx, `INSERT INTO delivered VALUES ($1)`, m.SubjectID); err != nil {
 			return err
