@@ -51,6 +51,13 @@ func TestDualApproval_CoversPartialCapturesAndUnlistedCurrencies(t *testing.T) {
 	require.True(t, f.perform(capture).AwaitingApproval)
 	require.Zero(t, f.describe(actions.Capture, capture.Key).ApprovalThreshold)
 	require.ErrorIs(t, f.try(capture), actions.ErrTokenReused)
+	for _, invalid := range []int64{-1, 3601} {
+		capture.ID, capture.Amount = actions.NewID(), invalid
+		requireKind(t, apperr.Invalid, f.try(capture))
+	}
+	void := request(actions.Void, capture.Key)
+	void.Amount = 100
+	require.EqualValues(t, 3600, f.submit(void).Amount, "a void cannot be partial")
 
 	f = newFixtureWithLimits(t, map[string]int64{"eur": 1000})
 	f.requestRefundApproval(f.paidCharge(), 1)
