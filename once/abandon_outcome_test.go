@@ -77,6 +77,7 @@ func TestAbandon_ConsentDoesNotOverruleAnEffectOrALookup(t *testing.T) {
 		"a stored reference":  {earlier: script{setsReference, returns(io.EOF)}, run: stuck, want: "stuck review"},
 		"a damaged record":    {run: script{saves("once:effect", "junk"), returns(errReview)}, want: "stuck review"},
 		"an effect is found":  {run: script{finds("a"), calls("b", nil)}, want: "partly done"},
+		"an adapter's effect": {run: script{adapts("a"), returns(errReview)}, want: "stuck review"},
 		"a stuck adapter":     {run: script{adapts("a", returns(errReview))}, want: "stuck review"},
 		"a lookup times out":  {run: script{misses("a", io.EOF)}, want: "waiting outcome_unknown"},
 		"a renamed step":      {earlier: lost, run: script{misses("b", nil)}, want: "done canceled"},
@@ -127,4 +128,11 @@ func TestAbandon_WithANewParameterCancelsOnlyBeforeRunAt(t *testing.T) {
 		}).MustRun(key)
 		require.Equal(t, []any{want, want == once.Canceled}, []any{op.Outcome, failed})
 	}
+}
+
+func TestAbandon_DoesNotInterruptTheRunThatCarriesItOut(t *testing.T) {
+	f := optest.New(t)
+	key := f.Enqueue(1)
+	abandon(f, key)
+	require.NoError(t, f.Lease(key).Heartbeat())
 }

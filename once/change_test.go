@@ -170,3 +170,15 @@ func TestOnCommit_IsRetriedAtOnceOnlyIfALockHasFailedItsTransaction(t *testing.T
 		require.Equal(t, []any{tc.want, tc.tries}, []any{f.Read(op.Key).Outcome, tries}, name)
 	}
 }
+
+func TestOnCommit_ADeferredRollbackDoesNotHideACommit(t *testing.T) {
+	f := optest.New(t)
+	op := f.Lease(f.Enqueue(1))
+	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+		defer tx.Rollback(ctx)
+		_, err := tx.Exec(ctx, `SELECT; ROLLBACK; CREATE TABLE changes (); COMMIT`)
+		return err
+	})
+	require.NoError(t, complete(op))
+	require.Equal(t, "stuck transaction_ended", describeRow(f.Read(op.Key)))
+}

@@ -72,3 +72,11 @@ func TestClock_TheTimesOfOneWriteAgree(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, time.Hour, local.ExpiresAt.Sub(*local.FinishedAt))
 }
+
+func TestClock_AJumpBackDoesNotCancelARunningOperation(t *testing.T) {
+	f := optest.New(t)
+	lease := f.Lease(f.Enqueue(1))
+	f.Advance(-time.Hour)
+	require.NoError(t, lease.Save(ctx))
+	require.NoError(t, callStep(ctx, lease.Op, "pay", func() error { return nil }))
+}

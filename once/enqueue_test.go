@@ -60,6 +60,7 @@ func TestEnqueue_IsIdempotent(t *testing.T) {
 	results := enqueueMany(f, request, request)
 	key := results[0].Key
 	require.Equal(t, []once.Enqueued{{Key: key, Created: true}, {Key: key}}, results)
+	require.Equal(t, "a1", f.Read(key).SubjectID)
 
 	f.Finish(key, nil)
 	require.Equal(t, []once.Enqueued{{Key: key, Done: true}}, enqueueMany(f, request))

@@ -2,6 +2,7 @@ package once
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"time"
 )
@@ -32,10 +33,12 @@ func (c *Client) HoldGroups() (queued func() int, release func()) {
 // WritesUnderALease holds the statements that only a lease holder may apply.
 var WritesUnderALease = []string{checkpointSQL, heartbeatSQL, completeSQL, releaseSQL}
 
-// Heartbeat sends one heartbeat for op's lease.
+// Heartbeat sends one heartbeat for op's lease. It also returns any cause with which a handler would be interrupted.
 func (op *Op) Heartbeat() error {
 	h := heartbeat{client: op.client}
-	return h.renew(op.client.db, map[*lease]context.CancelCauseFunc{op.lease: func(error) {}})
+	var cause error
+	err := h.renew(op.client.db, map[*lease]context.CancelCauseFunc{op.lease: func(err error) { cause = err }})
+	return errors.Join(err, cause)
 }
 
 // UntilDue returns how long the sweeper would wait.

@@ -3,6 +3,7 @@ package once_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -173,4 +174,24 @@ func TestGroup_ACheckpointTooDeepToReadBackFailsAlone(t *testing.T) {
 	})
 	require.NoError(t, <-saved[0])
 	require.NoError(t, <-saved[1])
+}
+
+func TestGroup_DoesNotResendAWriteThatMayHaveCommitted(t *testing.T) {
+	f := optest.New(t)
+	for name, failure := range map[string]string{
+		"from a pooler":   `RAISE connection_failure`,
+		"from the server": `PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60)`,
+	} {
+		lease := f.Lease(f.Enqueue(name))
+		f.Exec(`
+			CREATE SEQUENCE writes;
+			CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql
+				AS $$BEGIN PERFORM nextval('writes'); ` + failure + `; END$$;
+			CREATE TRIGGER fail BEFORE UPDATE ON operations EXECUTE FUNCTION fail()`)
+		err := lease.Save(ctx)
+		require.Error(t, err, name)
+		require.False(t, errors.As(err, new(*once.StuckError)), name)
+		require.Equal(t, 1, f.Count(`writes WHERE is_called AND last_value = 1`), name)
+		f.Exec(`DROP FUNCTION fail CASCADE; DROP SEQUENCE writes`)
+	}
 }

@@ -138,6 +138,7 @@ func TestRun_LeavesAHandlerBehindThatIgnoresItsTimeout(t *testing.T) {
 	op := f.MustRun(f.Enqueue(1))
 	require.Equal(t, []any{once.Waiting, true}, []any{op.State, op.OutcomeUnknown})
 	require.Contains(t, op.Error, "timed out after 50ms")
+	require.Equal(t, 1, op.Attempts, "the handler may have called its provider")
 
 	close(resume)
 	require.ErrorIs(t, <-returned, once.ErrLeaseLost)

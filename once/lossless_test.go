@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
-	"net/netip"
+	"net"
 	"testing"
 	"time"
 
@@ -78,6 +78,7 @@ func TestCall_RefusesAResultThatJSONLoses(t *testing.T) {
 		Cents int
 	}
 	refused("value.Cents")(stepReturns(f, stamped{time.Now(), 1250}))
+	refused("value.Cents")(stepReturns(f, &stamped{time.Now(), 1250}))
 	refused("value.cents")(stepReturns(f, money{1250}))
 	refused("[]byte")(stepReturns(f, "\xff\x00"))
 }
@@ -121,7 +122,10 @@ func TestRequest_AcceptsOnlyParametersThatJSONKeeps(t *testing.T) {
 		Cents int
 	}
 	require.NoError(t, paramsError(Node{&Node{Cents: 1}, 2}))
-	require.NoError(t, paramsError(netip.MustParseAddr("192.0.2.1")))
+	require.NoError(t, paramsError(net.IP{192, 0, 2, 1}))
+	require.NoError(t, paramsError(big.NewFloat(1.5)))
+	require.NoError(t, paramsError(json.RawMessage(`{"cents": 1250}`)))
+	require.NoError(t, paramsError([]money{{1250}}))
 	require.NoError(t, paramsError(map[string]any{"items": []string(nil)}))
 	require.NoError(t, paramsError(new([]int)))
 	require.NoError(t, paramsError(struct{ time.Time }{time.Now()}))

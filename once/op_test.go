@@ -93,7 +93,11 @@ func TestLease_CheckpointSurvivesTakeover(t *testing.T) {
 func TestLease_CountsAttemptsThatCalledTheProvider(t *testing.T) {
 	f := optest.New(t)
 	key := f.Enqueue(1)
-	f.Finish(key, &once.SnoozeError{Reason: "breaker_open"})
+	unsent := f.Lease(key)
+	cause := unsent.Adapter().Track(ctx, func(context.Context) (once.CallInfo, error) {
+		return once.CallInfo{}, &once.SnoozeError{Reason: "breaker_open"}
+	})
+	require.NoError(t, unsent.Finish(ctx, nil, cause))
 
 	lease := f.Lease(key)
 	require.Zero(t, lease.Attempts)

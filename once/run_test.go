@@ -273,3 +273,13 @@ func TestClient_RefusesInvalidRegistrations(t *testing.T) {
 	require.Panics(t, func() { transfer.Handle(f.Client, optest.Succeed) })
 	require.Panics(t, func() { f.Every("scan", 0, func(context.Context) error { return nil }) })
 }
+
+func TestRun_TreatsAPanicOutsideTheHandlerAsACrash(t *testing.T) {
+	f := optest.New(t).Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
+		op.Adapter().OnRelease(func(error) error { panic("nil map") })
+		return "", errSnoozed
+	})
+	op, err := f.Run(ctx, f.Enqueue(1), nil)
+	require.ErrorContains(t, err, "nil map")
+	require.Equal(t, once.Running, f.Read(op.Key).State)
+}

@@ -2,6 +2,7 @@ package once_test
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"testing"
 
@@ -41,6 +42,10 @@ func TestRetry_ConsentIsNotConsentToAbandon(t *testing.T) {
 	}
 	checkScripts(optest.New(t), consents, map[string]scriptCase{
 		"a refused lookup": {run: script{misses("a", errReview)}, want: "stuck review"},
+		"a damaged record of what was asked": {
+			earlier: script{saves("expired_step", json.RawMessage(`1e999`)), calls("a", io.EOF)},
+			run:     script{calls("b", nil)}, want: "stuck step_skipped",
+		},
 		"a failure before a step that was sent": {
 			earlier: script{calls("a", io.EOF)}, run: script{returns(once.Fail(nil))}, want: "stuck step_skipped",
 		},

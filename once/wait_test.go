@@ -52,6 +52,8 @@ func TestWait_FailsWithoutAResult(t *testing.T) {
 	purged, err := bound.RunTx(ctx, f.Client, params("purged", 1), &once.TxOptions{TTL: time.Hour},
 		func(context.Context, pgx.Tx, once.Key) (string, error) { return "/transfers/1", nil })
 	require.NoError(t, err)
+	_, err = bound.Wait(ctx, f.Client, purged.Key)
+	require.NoError(t, err)
 	f.Advance(2 * time.Hour)
 	_, err = f.Commands.PurgeExpired(ctx, 0, 1)
 	require.NoError(t, err)
