@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -181,4 +183,31 @@ func TestOnCommit_ADeferredRollbackDoesNotHideACommit(t *testing.T) {
 	})
 	require.NoError(t, complete(op))
 	require.Equal(t, "stuck transaction_ended", describeRow(f.Read(op.Key)))
+}
+
+func TestOnCommit_IsNotRepeatedAfterAStallIfItHasCommittedOrIsRunning(t *testing.T) {
+	f := optest.New(t)
+	for name, change := range map[string]func(context.Context, pgx.Tx){
+		"committed": func(ctx context.Context, tx pgx.Tx) {
+			_, err := tx.Exec(ctx, `SELECT; ROLLBACK; CREATE TABLE changes (); COMMIT`)
+			assert.NoError(t, err)
+			once.StallCommit(ctx)
+		},
+		"running": func(ctx context.Context, _ pgx.Tx) {
+			once.StallCommit(ctx)
+			<-t.Context().Done()
+			runtime.Goexit() // the connection is gone by now
+		},
+	} {
+		var tries atomic.Int32
+		op := f.Lease(f.Enqueue(name))
+		op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
+			if tries.Add(1) == 1 {
+				change(ctx, tx)
+			}
+			return nil
+		})
+		_ = complete(op) // the stall closes a connection, which can fail the release
+		require.EqualValues(t, 1, tries.Load(), name)
+	}
 }

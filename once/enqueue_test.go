@@ -169,3 +169,11 @@ func TestEnqueue_LeavesAForeignTransactionsOperationToTheSweeper(t *testing.T) {
 	}))
 	require.Len(t, sweep(f), 1)
 }
+
+func TestEnqueue_DeliversOnlyWhatIsDue(t *testing.T) {
+	var batches [][]once.Delivery
+	f := withQueue(optest.New(t), func(due []once.Delivery) error { batches = append(batches, due); return nil })
+	key := f.Enqueue("now")
+	f.EnqueueAt("later", time.Now().Add(time.Hour))
+	require.Equal(t, [][]once.Delivery{{{Key: key, Kind: "transfer"}}}, batches)
+}

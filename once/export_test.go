@@ -54,3 +54,8 @@ func (op *Op) AwaitHandlerReturn() {
 		op.gate.mu.Unlock()
 	}
 }
+
+// StallCommit cancels the commit whose OnCommit function received ctx, as the heartbeat does when a commit has stalled.
+func StallCommit(ctx context.Context) {
+	ctx.Value(stallWatchKey{}).(*stallWatch).cancel(errStalled)
+}
