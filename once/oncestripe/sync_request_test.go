@@ -192,6 +192,7 @@ func TestSyncAndWait_PagesNobodyIfTheReadKeepsFailing(t *testing.T) {
 				return fail(op)
 			}, subscriptionUpdated))
 			require.Error(t, m.events.SyncAndWait(t.Context(), "plan", "cus_1"))
+			require.EqualValues(t, 1, m.reads.Load(), "the visitor does not wait for the retries")
 			m.Drain()
 
 			request := m.list(store.EventRecordPrefix)[0]

@@ -134,6 +134,7 @@ func TestSync_DoesNotCommitAReadThatIsOvertakenAfterAFailover(t *testing.T) {
 
 func TestSync_ReadsAgainForAnEventThatArrivesDuringARead(t *testing.T) {
 	m := newMirror(t)
+	m.Client.Driver().DisablePacing() // the rate limit would hold back the second read too
 	m.afterRead = func() {
 		m.change("canceled")
 		m.deliver()
