@@ -76,8 +76,7 @@ const selectCharges = `
 		coalesce(p.refunded, (0::bigint, c.currency)) AS refunded,
 		coalesce(p.refund_pending, (0::bigint, c.currency)) AS refund_pending,
 		coalesce(p.repaid, (0::bigint, c.currency)) AS repaid,
-		(SELECT count(*) FILTER (WHERE payment_id = p.id AND state = 'failed') > 0
-			FROM refunds WHERE order_id = p.order_id) AS refund_failed,
+		coalesce(p.refund_failed, false) AS refund_failed,
 		op.state = 'running' AS running, coalesce(op.reason, '') AS reason,
 		op.state = 'waiting' AND op.reason = 'requires_action' AS requires_action,
 		coalesce(op.error, '') AS failure_message

@@ -37,6 +37,7 @@ type Payment struct {
 	Refunded      money.Money // includes RefundPending and Repaid; at most Amount
 	RefundPending money.Money
 	Repaid        money.Money // outside Stripe; see Settle
+	RefundFailed  bool        // one of its refunds is in StateFailed
 	CreatedAt     time.Time
 	FinalizedAt   *time.Time // nil while authorized
 }
@@ -107,13 +108,14 @@ const selectPayments = `
 		(SELECT order_public_id FROM charges WHERE op_key = p.op_key) AS order_public_id,
 		(p.authorized, p.currency) AS authorized, (p.amount, p.currency) AS amount,
 		(r.refunded::bigint, p.currency) AS refunded, (p.repaid, p.currency) AS repaid,
-		((r.refunded - r.succeeded)::bigint, p.currency) AS refund_pending
+		((r.refunded - r.succeeded)::bigint, p.currency) AS refund_pending, r.failed AS refund_failed
 	FROM payments p
 	CROSS JOIN LATERAL (
-		SELECT least(p.amount, p.repaid + coalesce(sum(amount), 0)) AS refunded,
-			least(p.amount, p.repaid + coalesce(sum(amount) FILTER (WHERE state = 'succeeded'), 0)) AS succeeded
+		SELECT least(p.amount, p.repaid + coalesce(sum(amount) FILTER (WHERE state <> 'failed'), 0)) AS refunded,
+			least(p.amount, p.repaid + coalesce(sum(amount) FILTER (WHERE state = 'succeeded'), 0)) AS succeeded,
+			count(*) FILTER (WHERE state = 'failed') > 0 AS failed
 		FROM refunds
-		WHERE order_id = p.order_id AND payment_id = p.id AND state <> 'failed'
+		WHERE order_id = p.order_id AND payment_id = p.id
 	) r
 	WHERE `
 
