@@ -455,6 +455,8 @@ func soldOut(f *fixture) (once.Key, func()) {
 	f.Paid()
 	f.Advance(time.Minute)
 	f.Notify("refund.updated", intent)
+	_, err := f.Settle(intent, 0) // the customer takes the goods instead
+	require.NoError(f.T, err)
 	return f.Run(key).Key, stock
 }
 
