@@ -58,7 +58,8 @@ type Payment struct {
 	ReturnURL         string // where the customer returns after 3D Secure
 	ConfirmParams     Params // such as receipt_email or shipping; a value that Stripe refuses fails the attempt
 
-	// Timeout, if set, cancels an attempt that is still unpaid this long after it first reached Stripe.
+	// Timeout, if set, cancels an attempt that is still unpaid this long after it first reached Stripe. An attempt
+	// that is waiting for 3D Secure has Config.AuthenticationTimeout instead.
 	Timeout time.Duration
 
 	history History // set by Requests.Charge; not embedded, because JSON could then set its fields
