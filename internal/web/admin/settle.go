@@ -62,7 +62,8 @@ func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
 		}
 		repaid, err := money.Parse(amount, u.Amount.Currency)
 		if err != nil {
-			return actions.Result{}, apperr.InvalidField("amount", "Enter an amount from 0 to %s.", u.MaxRepaid.Decimal())
+			return actions.Result{}, apperr.InvalidField("amount",
+				"Enter an amount from 0 to %s.", u.MaxRepaid.Decimal())
 		}
 		params := actions.SettlementParams{PaymentIntent: intentID, Repaid: repaid.Amount}
 		return a.Actions.Settle(ctx, tx, settlementRequest(c, params))
