@@ -187,9 +187,17 @@ func (m *machine) settle(intent string) bool {
 			s.repaid = payment.Refundable().Amount
 		}
 		m.note("repaying %d of %d", s.repaid, open.Owed.Amount)
-		stored, err := payments.Settle(m.ctx, tx, payments.SettleRequest{
+		request := payments.SettleRequest{
 			PaymentIntent: intent, Version: open.Version, Repaid: s.repaid, Note: "By check.", Actor: operator.Name,
-		})
+		}
+		stored, err := payments.Settle(m.ctx, tx, request)
+		if open.Dispute.State == chargeback && s.repaid > 0 {
+			// Every chargeback here takes the whole payment, which leaves nothing to repay.
+			m.expect(apperr.KindOf(err) == apperr.Invalid, "repaid money that a chargeback has taken")
+			m.note("refused; repaying 0")
+			s.repaid, request.Repaid = 0, 0
+			stored, err = payments.Settle(m.ctx, tx, request)
+		}
 		if err != nil {
 			return err
 		}

@@ -107,6 +107,7 @@ var exceptionHistories = map[string]string{
 		"refund all in Stripe, receive events, work",
 	"a disputed orphan is adopted": "back up, order disputed, work, restore, catch up, return, work, resend all, " +
 		"work, wait 25h",
+	"a disputed orphan is not repaid":    "back up, order disputed, work, restore, reconcile, work, settle",
 	"a tip outlives its order's payment": "back up, order, work, tip, work, restore, reconcile, settle, resend all",
 	"an uncaptured orphan is voided":     "back up, authorize, work, restore, reconcile, settle, return, resend all",
 }
