@@ -33,6 +33,7 @@ func recordedExchanges(t *testing.T) []exchange {
 
 	r.intents()
 	r.get("/v1/events?limit=100") // the final listing does not reach back this far
+	r.inquiry()
 	r.refunds()
 	r.customers()
 	r.tokens()
@@ -94,6 +95,15 @@ func (r *recorder) intents() {
 	r.post("/v1/disputes/"+id(dispute)+"/close", "")
 }
 
+// inquiry takes a dispute from an inquiry to a chargeback that is won.
+func (r *recorder) inquiry() {
+	pi := id(r.post("/v1/payment_intents", payWith+"pm_card_visa"))
+	for _, status := range []string{"warning_needs_response", "needs_response", "under_review", "won"} {
+		r.control("POST", "payment_intents/spec/"+pi+"/dispute", `{"status":"`+status+`"}`)
+		r.get("/v1/disputes?payment_intent=" + pi)
+	}
+}
+
 func (r *recorder) refunds() {
 	pi := r.post("/v1/payment_intents", payWith+"pm_card_visa")
 
@@ -109,6 +119,11 @@ func (r *recorder) refunds() {
 		r.advance("1m")
 		r.get("/v1/refunds/" + id(delayed))
 	}
+
+	pi = r.post("/v1/payment_intents", payWith+"pm_card_pendingRefund")
+	canceled := id(r.post("/v1/refunds", "payment_intent="+id(pi)))
+	r.control("POST", "refunds/spec/"+canceled, `{"status":"canceled"}`)
+	r.get("/v1/refunds/" + canceled)
 }
 
 func (r *recorder) customers() {
