@@ -81,6 +81,10 @@ func (op *Op) abandonedSuccess() error {
 	case len(op.steps) <= pausedAfter:
 		// The handler paused after an effect, and has finished no further step since. See notePause.
 		return errPartlyDone
+	case len(op.steps) == 0 && op.accepted && !op.ownProtocol:
+		// An adapter's step has definitely failed, as after a decline, and the handler has ignored the error. The
+		// step's requests and ProviderRef are no evidence of an effect, and no other step has had an effect.
+		return Cancel(errAbandoned)
 	case len(op.steps) > 0, op.tracked, op.accepted, op.ProviderRef != "":
 		// Let the success stand, because there is evidence of an effect at the provider. In the order of the
 		// conditions:

@@ -34,6 +34,13 @@ func TestAbandon_LetsASuccessStandOnlyAfterAnEffect(t *testing.T) {
 		"an adapter's Cancel is ignored": {
 			run: script{ignores(adapts("a", returns(once.Cancel(nil))))}, want: "done canceled",
 		},
+		"an adapter's Decline is ignored": {
+			run: script{ignores(adapts("a", tracks, returns(once.Decline(nil))))}, want: "done canceled",
+		},
+		"an adapter's Fail is ignored, after it has stored a reference": {
+			earlier: script{adapts("a", tracks, setsReference, returns(errSnoozed))},
+			run:     script{ignores(adapts("a", tracks, returns(once.Fail(nil))))}, want: "done canceled",
+		},
 		"an optional last step was declined": {
 			run: script{finds("a"), ignores(adapts("b", returns(once.Decline(nil))))}, want: "done succeeded",
 		},
