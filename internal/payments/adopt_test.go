@@ -96,20 +96,32 @@ func TestAdoption_DependsOnWhetherTheCustomerHasTheMoneyBack(t *testing.T) {
 		intent, resend := orphanOfLostOrder(f)
 		f.SetDispute(intent, status, 0)
 		f.Notify("charge.dispute.closed", intent)
+		f.Exec(`DELETE FROM orphan_disputes`) // 0.5.0 records none
 		order, key := resend()
-		f.Run(key)
+		f.Fault("html_502", "GET /v1/disputes", 1)
+		if f.Run(key); status == "lost" {
+			require.Equal(t, once.Waiting, f.Op(key).State, "a failed read does not confirm the return")
+			f.Run(key)
+		}
+		f.ClearFaults()
 		require.Equal(t, want, f.Order(order).State, status)
 	}
 
-	intent, resend := orphanOfLostOrder(f)
-	refund := f.RefundInStripe(intent, 3600)
-	f.Notify("refund.created", intent)
-	f.SetRefundStatus(refund, "failed", "declined")
-	_, key := resend()
-	require.Equal(t, once.Waiting, f.Run(key).State, "the orphan is still recorded as returned")
-	requireIntentFinding(f, intent, payments.FindingStale)
-	require.Equal(t, intent, f.Succeed(key).ProviderRef)
-	require.Len(t, f.Charged(), 3)
+	// A charge stays marked as disputed even if the dispute has returned nothing, or only a part.
+	for dispute, refunded := range map[string]int64{"": 3600, "won": 3600, "warning_closed": 3600, "lost": 2600} {
+		intent, resend := orphanOfLostOrder(f)
+		refund := f.RefundInStripe(intent, refunded)
+		if dispute != "" {
+			f.SetDispute(intent, dispute, 1000)
+		}
+		f.Notify("refund.created", intent)
+		f.SetRefundStatus(refund, "failed", "declined")
+		_, key := resend()
+		require.Equal(t, once.Waiting, f.Run(key).State, "still recorded as returned, with dispute %q", dispute)
+		requireIntentFinding(f, intent, payments.FindingStale)
+		require.Equal(t, intent, f.Succeed(key).ProviderRef)
+	}
+	require.Len(t, f.Charged(), 6)
 }
 
 func TestAdoption_DuringAComparisonIsFinal(t *testing.T) {

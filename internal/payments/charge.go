@@ -100,11 +100,15 @@ func (s *Service) charge(ctx context.Context, op *once.Op, p ChargeParams) (_ Ch
 	case err == nil && charged.Adopted && p.isAdditional():
 		err = s.awaitInitialPayment(ctx, op, p)
 	}
+	var returned bool
+	if err == nil {
+		returned, err = s.confirmReturn(ctx, op, intent)
+	}
 
 	result := chargeResult(p, charged, intent, err)
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		if charged.Retrieved {
-			if err := catchUp(ctx, tx, p, charged, intent); err != nil {
+			if err := catchUp(ctx, tx, p, charged, intent, returned); err != nil {
 				return err
 			}
 		}

@@ -62,11 +62,12 @@ func wakeAdditionalCharges(ctx context.Context, tx pgx.Tx, orderID int64) error 
 // review, wakes the order's additional charges, and requests syncs for any capture, refund or dispute.
 //
 // Call it before inserting the payment. Once the payment exists, the orphan's state reads as adopted, which would hide
-// a return or a settlement.
+// a return or a settlement. returned is the result of confirmReturn.
 func catchUp(
 	ctx context.Context, tx pgx.Tx, p ChargeParams, charged oncestripe.ChargeDetails, intent *sdk.PaymentIntent,
+	returned bool,
 ) error {
-	if err := adoptOrphan(ctx, tx, intent); err != nil {
+	if err := adoptOrphan(ctx, tx, intent, returned); err != nil {
 		return err
 	}
 	if err := resolveReview(ctx, tx, intent.ID); err != nil {

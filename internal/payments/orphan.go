@@ -144,10 +144,28 @@ func FindLostOrder(ctx context.Context, db postgres.DB, orderPublicID string) (_
 		ORDER BY array_position('{open,settled,returned}', state)`, orderPublicID))
 }
 
-// adoptOrphan closes a PaymentIntent's orphan, if there is one, in the transaction that records the payment. If the
-// orphan is settled, returned or being returned, the error makes the charge fail or wait. intent is the charge's copy
+// confirmReturn reports whether Stripe agrees with an orphan that is recorded as returned. intent is the charge's copy
 // of the PaymentIntent.
-func adoptOrphan(ctx context.Context, tx pgx.Tx, intent *sdk.PaymentIntent) error {
+func (s *Service) confirmReturn(ctx context.Context, op *once.Op, intent *sdk.PaymentIntent) (bool, error) {
+	if charge := stripe.LatestCharge(intent); !charge.Disputed {
+		return charge.Refunded, nil
+	}
+	orphan, err := getOrphan(ctx, s.pool, intent.ID)
+	if err != nil || orphan.State != OrphanReturned {
+		return false, err
+	}
+	// Stripe also sets Disputed for an inquiry, a won dispute and a partial one, so read what is left.
+	left, err := s.comparer.readFunds(ctx, intent)
+	if err != nil {
+		return false, oncestripe.Decide(op, err)
+	}
+	return left.held == 0, nil
+}
+
+// adoptOrphan closes a PaymentIntent's orphan, if there is one, in the transaction that records the payment. If the
+// orphan is settled, returned or being returned, the error makes the charge fail or wait. returned is the result of
+// confirmReturn.
+func adoptOrphan(ctx context.Context, tx pgx.Tx, intent *sdk.PaymentIntent, returned bool) error {
 	orphan, err := lockOrphan(ctx, tx, intent.ID)
 	if err != nil || orphan.Intent == "" {
 		return err
@@ -160,17 +178,17 @@ func adoptOrphan(ctx context.Context, tx pgx.Tx, intent *sdk.PaymentIntent) erro
 		return &once.SnoozeError{After: 10 * time.Second, Reason: ReasonProcessing, Err: errors.New(why)}
 	}
 
-	switch charge := stripe.LatestCharge(intent); {
+	switch {
 	case orphan.State == OrphanSettled:
 		return errSettled
 	case returning != "":
 		return wait("an operator is returning the payment")
-	case orphan.State == OrphanReturned && (charge.Refunded || charge.Disputed):
+	case orphan.State == OrphanReturned && returned:
 		return once.Cancel(&oncestripe.Failure{
 			Code: "payment_returned", Detail: "an operator returned the payment while it had no order",
 		})
 	case orphan.State == OrphanReturned:
-		// The orphan is returned, but the charge's copy shows no refund. Either the copy is older than the return, or
+		// The orphan is returned, but Stripe showed money left. Either that read is older than the return, or
 		// the refund has failed and a sync has yet to reopen the orphan. In the second case the shop still has the
 		// money, so failing the charge would wrongly ask the customer to pay again.
 		return wait("the payment is recorded as returned, but Stripe did not show that; run shop reconcile --all")
