@@ -36,7 +36,7 @@ type Exceptions struct {
 	ExpiringCursor int64 `json:"-"`
 	// Inquiries counts the Disputes that are not chargebacks.
 	Inquiries int64 `json:"-"`
-	// PendingRefunds were made in Stripe, and have been pending for over a week.
+	// PendingRefunds have been pending for over a week, and were made in Stripe or lost their operation in a restore.
 	PendingRefunds int64 `json:"pending_refunds"`
 	// PendingCursor is the ListFilter.After at which those refunds start, or 0 if there are none.
 	PendingCursor int64 `json:"-"`

@@ -22,7 +22,7 @@ type funds struct {
 	failure   refundFailure // of the latest refund
 	readAt    time.Time     // the database's clock before the first request
 
-	pendingSince time.Time // when the oldest pending refund that was made in Stripe was created; zero if there is none
+	pendingSince time.Time // when the oldest pending refund that no return watches was created; zero if there is none
 }
 
 // readFunds reads a PaymentIntent's funds from Stripe. pi may be an outdated copy.
@@ -48,8 +48,15 @@ func (c *Comparer) readFunds(ctx context.Context, pi *sdk.PaymentIntent) (f fund
 	if len(refunds) > 0 {
 		f.failure = failureOfRefund(refunds[0])
 	}
+	// A return has a deadline for its own refund. No operation watches any other refund, even one with our metadata: a
+	// restore has erased the operation that sent it.
+	returning, err := unfinishedReturn(ctx, c.pool, pi.ID)
+	if err != nil {
+		return f, err
+	}
 	for _, r := range refunds { // newest first
-		if refundState(r) == StateRequested && stripe.OperationOf(r) == "" {
+		watched := returning != "" && stripe.OperationOf(r) == returning
+		if refundState(r) == StateRequested && !watched {
 			f.pendingSince = time.Unix(r.Created, 0)
 		}
 	}

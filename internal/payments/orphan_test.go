@@ -315,7 +315,7 @@ func TestOrphan_ShowsWhatStripeHolds(t *testing.T) {
 	f.SetRefundStatus(refund, "failed", "declined")
 	require.Equal(t, "declined", synced(intent).FailureCode)
 
-	// Only a refund made in Stripe is an exception while it is pending, because a return has an operation to watch it.
+	// A pending refund is an exception if it was made in Stripe, but a return has an operation to watch it.
 	f.RefundInStripe(intent, 100)
 	require.EqualValues(t, 600, synced(intent).Held.Amount)
 	const slowCard = "payment_method=pm_card_pendingRefund"
@@ -336,6 +336,25 @@ func TestOrphan_ShowsWhatStripeHolds(t *testing.T) {
 	resolved, err := payments.NewComparer(f.Pool, f.Ops, f.Gateway, f.Log).RecheckOrphan(t.Context(), "pi_deleted")
 	require.NoError(t, err)
 	require.False(t, resolved)
+}
+
+func TestOrphan_PendingRefundNeedsAttentionAfterItsOperationIsLost(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	restore := f.Backup()
+	order, charge := f.Place("pm_card_pendingRefund")
+	intent := f.Succeed(charge).ProviderRef
+	refund := f.Run(f.RequestRefund(order, "rfd_1", 0)).ProviderRef
+	f.SetRefundStatus(refund, "pending", "")
+	restore()
+
+	f.Advance(8 * 24 * time.Hour)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	require.EqualValues(t, 1, f.Exceptions().PendingRefunds)
+
+	f.SetRefundStatus(refund, "succeeded", "")
+	f.Notify("refund.updated", intent)
+	require.Zero(t, f.Exceptions())
 }
 
 func TestReturnOrphan_ReturnsThePaymentOfAFailedCharge(t *testing.T) {
