@@ -87,6 +87,15 @@ func TestAdoption_StartsNoNeedlessAttempt(t *testing.T) {
 	require.Equal(t, once.Canceled, f.Run(key).Outcome)
 	requireIntentFinding(f, payOrderInStripe(f, order.PublicID, ""), payments.FindingOrphan)
 	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
+
+	// The charge finds the payment refunded, and ends, while a sync is reading Stripe.
+	intent, resend = orphanOfLostOrder(f)
+	f.RefundInStripe(intent, 3600)
+	requireIntentFinding(f, intent, payments.FindingNone)
+	order, key = resend()
+	afterNextResponse(f, http.MethodGet, func() { f.Run(key) })
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	require.Equal(t, orders.PaymentFailed, f.Order(order).State)
 }
 
 func TestAdoption_DependsOnWhetherTheCustomerHasTheMoneyBack(t *testing.T) {

@@ -164,6 +164,16 @@ func TestEvents_FinishesChargeAfterLostResponse(t *testing.T) {
 
 	f.Notify("charge.succeeded", intent)
 	require.Equal(t, 1, f.Messages(payments.TopicCheck), "a finished charge needs no check")
+
+	// Metadata can be edited in Stripe, so the PaymentIntent decides which charge an event is for.
+	other, _ := f.Place(paymentstest.Visa)
+	order, key = f.Place(paymentstest.Visa)
+	intent = f.LoseResponse(key, paymentstest.ConfirmIntent).ProviderRef
+	f.Receive(stripe.Event{
+		Type: "charge.succeeded", PaymentIntent: intent, Order: other.PublicID, Payment: other.PublicID,
+	})
+	f.RunSyncs()
+	require.Equal(t, orders.Paid, f.Order(order).State)
 }
 
 // https://github.com/duncanmcclean/statamic-cargo/issues/190

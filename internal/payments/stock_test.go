@@ -133,3 +133,12 @@ func TestStock_IsReleasedByALostDispute(t *testing.T) {
 	requireMugs(f, 0)
 	f.RequireInvariants()
 }
+
+func TestStock_IsKeptIfADisputeIsRecordedBeforeTheCapture(t *testing.T) {
+	f := stocked(t)
+	intent := f.IntentID(f.Authorized())
+	f.CaptureInStripe(intent, 3600)
+	f.SetDispute(intent, "needs_response", 0)
+	require.NoError(t, f.Service.SyncDispute(t.Context(), payments.SyncRequest{PaymentIntent: intent}))
+	requireMugs(f, 0)
+}
