@@ -115,6 +115,13 @@ func TestCharge_CollectsAnEndedPaymentAgainOnlyFromALaterGeneration(t *testing.T
 			p.try(goodCard, "declined generic_decline")
 			p.requireIntents("canceled")
 		},
+		"a single attempt was declined, and a failover erases the record of its PaymentIntent": func(p *purchase) {
+			p.history.SingleAttempt = true
+			p.confirmElsewhere(p.stopAfter("create", goodCard), declinedCard)
+			p.before("cancel", func(string) { p.Exec(`DELETE FROM once_stripe_intents`) })
+			p.try(goodCard, "declined generic_decline")
+			p.requireIntents("canceled")
+		},
 		"refunded": func(p *purchase) {
 			p.signUp()
 			_, err := p.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: new(p.plant(goodCard))})

@@ -36,6 +36,25 @@ func TestEvents_ConflictIfParametersThatAreNotAnObjectDiffer(t *testing.T) {
 	require.Contains(t, s.requireAlerts(ReasonConflictingEvent)[0].Error, "has ended as canceled")
 }
 
+func TestEvents_ConflictIfOnlyOneReleasesParametersAreAnObject(t *testing.T) {
+	s := newSeller(t)
+	s.start(completed)
+	s.pay(completed, "cs_1")
+	s.deliver()
+
+	byID := once.NewKind[string, any](grants.Name(), func(id string) once.ID { return once.ID{"session": id} })
+	s.startWith(RouteTo(byID, s.since, func(o session) (string, bool, error) { return o.ID, true, nil }, completed))
+	s.pay(completed, "cs_1")
+	s.pay(completed, "cs_2")
+	s.deliver()
+	s.requireAlerts(ReasonConflictingEvent)
+
+	s.start(completed)
+	s.pay(completed, "cs_2")
+	s.deliver()
+	s.requireAlerts(ReasonConflictingEvent, ReasonConflictingEvent)
+}
+
 func TestEvents_WithoutAnObjectStayStuckOnceStripeHasDroppedThem(t *testing.T) {
 	s := newSeller(t)
 	s.start(completed)
@@ -136,4 +155,22 @@ func TestCatchUp_WaitsForAReleaseThatHasTheStalledType(t *testing.T) {
 	op, err := s.Client.Run(t.Context(), s.list(store.EventRecordPrefix)[0].Key, nil)
 	require.NoError(t, err)
 	require.Equal(t, once.Waiting, op.State)
+}
+
+func TestCatchUp_ReportsAStalledCursorBesideAHeldCursor(t *testing.T) {
+	s := newSeller(t)
+	s.start(completed)
+	s.Advance(time.Hour)
+	s.since = s.Now()
+	s.start(completed, paidLater) // holds the cursor of the type completed
+	s.Advance(90 * time.Minute)
+	s.sim.Emit(paidLater, session{})
+	s.deliver()
+	s.Drain()
+
+	s.Advance(3 * time.Hour) // no process fetches any more
+	s.sim.Emit(paidLater, session{})
+	s.deliver()
+	s.Advance(31 * time.Minute)
+	s.requireAlerts(ReasonSinceTooLate, "")
 }
