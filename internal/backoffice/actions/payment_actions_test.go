@@ -54,7 +54,7 @@ func TestActions_LeaveOutWhatAChargebackHasTaken(t *testing.T) {
 	requireConflict(t, "chargeback has taken the money", f.try(refund(key, 100)))
 }
 
-func TestReturnPayment_SendsNoMoreThanWasApproved(t *testing.T) {
+func TestReturnPayment_CannotBeApprovedOnceItsAmountHasGrown(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
 	intent := f.PayInStripe("amount=3600")

@@ -18,7 +18,8 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// SettlementParams are the parameters of MarkSettled and UndoSettlement. An approval request stores them.
+// SettlementParams are the parameters of MarkSettled and UndoSettlement. An approval request stores them. It also
+// keeps two facts about other actions here, by which an approval notices that the request is outdated.
 type SettlementParams struct {
 	ID            int64  `json:"id,omitempty"` // of the settlement to undo
 	PaymentIntent string `json:"payment_intent,omitempty"`
@@ -27,7 +28,8 @@ type SettlementParams struct {
 
 	// Reissued is for Refund instead: how much of its amount was to pay a debt, in minor units.
 	Reissued int64 `json:"reissued,omitempty"`
-	// Reversible is for the actions on operations: the requester was not asked for Request.Confirmed.
+	// Reversible is for the actions on operations: the requester was not asked for Request.Confirmed. For Retry, that
+	// means that the operation had not been abandoned.
 	Reversible bool `json:"reversible,omitempty"`
 }
 
