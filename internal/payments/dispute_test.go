@@ -23,7 +23,7 @@ import (
 
 const disputedCard = "pm_card_createDispute"
 
-// syncDisputeAs syncs a dispute while Stripe reports the given status, which the simulator cannot reach by itself.
+// syncDisputeAs syncs a dispute while Stripe reports the given status, even one that cannot follow the last.
 func syncDisputeAs(f *pt.Fixture, intent, status string) {
 	target, err := url.Parse(f.StripeURL)
 	require.NoError(f.T, err)
@@ -50,7 +50,11 @@ func TestDispute_BlocksShipmentUntilWon(t *testing.T) {
 		syncDisputeAs(f, intent, status)
 		err := tryShip(f, order)
 		require.Equal(t, apperr.Conflict, apperr.KindOf(err), status)
-		require.Regexp(t, "is disputed|has an open inquiry", err.Error())
+		want := "is disputed"
+		if status == "warning_needs_response" {
+			want = "has an open inquiry"
+		}
+		require.ErrorContains(t, err, want, status)
 	}
 
 	requireRefused("needs_response")

@@ -247,7 +247,7 @@ func TestRequestRefund_SaysWhyItIsRefused(t *testing.T) {
 	f.RequestRefund(paid, "rfd_used", 0)
 	f.RequestCharge(paid, "pay_tip", payments.Tip, 100)
 
-	const duplicate, reused = "duplicate request", "rfd_used"
+	const duplicate, reused = "duplicate request", "rfd_used is already used"
 	for i, tc := range []struct {
 		order       orders.Order
 		id, payment string

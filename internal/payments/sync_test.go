@@ -28,6 +28,7 @@ func afterNextResponse(f *paymentstest.Fixture, route string, fn func()) {
 	target, err := url.Parse(f.StripeURL)
 	require.NoError(f.T, err)
 	var called atomic.Bool
+	f.T.Cleanup(func() { assert.True(f.T, called.Load(), "no request matched %q", route) })
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.ModifyResponse = func(r *http.Response) error {
 		if strings.HasPrefix(r.Request.Method+" "+r.Request.URL.Path, route) && !called.Swap(true) {
