@@ -69,7 +69,8 @@ func TestEvery_KeepsItsTurnWhenAReleaseAddsTasks(t *testing.T) {
 
 func TestAddTask_IsRunAndStoppedByTheSweeper(t *testing.T) {
 	f, stopped := optest.New(t), false
-	running, stop := context.WithCancel(ctx)
+	running, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
 	f.Driver().AddTask("scan", time.Hour, func(ctx context.Context) error {
 		stop()
 		<-ctx.Done()

@@ -55,6 +55,7 @@ func (c cannedReply) RoundTrip(*http.Request) (*http.Response, error) {
 // replyNext answers the next request that has a prefix, such as "GET /v1/refunds", in place of the simulator.
 func (s *scenario) replyNext(prefix string, reply cannedReply) {
 	used := false
+	s.t.Cleanup(func() { require.True(s.t, used, "no request matched %q", prefix) })
 	s.intercept(func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
 		if !used && strings.HasPrefix(r.Method+" "+r.URL.Path, prefix) {
 			used, next = true, reply
