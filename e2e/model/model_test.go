@@ -54,6 +54,8 @@ var knownHistories = map[string]string{
 		"deliver delayed",
 	"a refund appears after its 500": "order, work, late refund, refund, back up, step, restore, abandon, step, " +
 		"wait 20m",
+	"a canceled refund makes room for a late one": "order, work, late refund, refund, step, refund all in Stripe, " +
+		"step, cancel refund, wait 20m",
 	"consent sends a refund once": "order, work, 403 on refund, refund, work, wait 25h, retry, work, " +
 		"retry with consent, back up, work, restore, work",
 	"consent does not outlive the key": "order, work, 403 on refund, refund, work, wait 25h, retry, work, " +

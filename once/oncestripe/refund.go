@@ -145,8 +145,6 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 	switch {
 	case m.own.state == markerEnded:
 		return nil, r.failure(m.own.refusal)
-	case m.own.state == markerSent && fullyRefunded(intent, listed):
-		return nil, r.end(ctx, "charge_already_refunded")
 	case m.own.state == markerSent && m.now.Sub(m.own.sentAt) > r.config.KeyWindow && !consented:
 		return nil, mayStillBeCreated(ReasonRefundUnconfirmed, fmt.Sprintf(
 			"this refund of %s was first sent on %s, and Stripe has neither created nor refused it",
@@ -171,21 +169,6 @@ func (r refundRun) run(ctx context.Context) (*stripe.Refund, error) {
 		}
 	}
 	return r.send(ctx, intent)
-}
-
-// fullyRefunded reports whether other refunds have returned the whole payment, so that an earlier request for our
-// refund can no longer succeed. Pending refunds do not count, because they may fail.
-//
-// After a partial capture, Stripe lists the released part of the authorization as a refund. The total is therefore
-// compared with the authorized amount, not the captured amount.
-func fullyRefunded(intent *stripe.PaymentIntent, listed []*stripe.Refund) bool {
-	var total int64
-	for _, refund := range listed {
-		if refund.Status == stripe.RefundStatusSucceeded {
-			total += refund.Amount
-		}
-	}
-	return total >= max(intent.Amount, intent.AmountReceived)
 }
 
 // list returns the payment's refunds, newest first.

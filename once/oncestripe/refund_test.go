@@ -333,36 +333,25 @@ func TestRefund_UnexecutedRefusalDoesNotHideAnEarlier500(t *testing.T) {
 	}
 }
 
-func TestRefund_EndsOnceNothingIsLeftToRefund(t *testing.T) {
+func TestRefund_StaysUnconfirmedAfterAnotherRefundOfTheWholePayment(t *testing.T) {
 	t.Parallel()
-	pending := *paid
-	pending.PaymentMethod = stripe.String("pm_card_pendingRefund")
-	s := start(t, &pending, refund500)
-	s.sim.FailNext(createRefund, "error_500_without_effect")
+	failing := *paid
+	failing.PaymentMethod = stripe.String("pm_card_refundFailRepeatedly")
+	s := start(t, &failing, refund500)
+	s.sim.Inject(stripesim.FaultRule{
+		Kind: "error_500_with_late_effect", Match: stripesim.FaultMatch{Endpoint: createRefund},
+		Count: 1, DelayMS: 3_600_000,
+	})
 	s.run()
-	s.Advance(25 * time.Hour)
 
-	_, err := s.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: &s.intent})
+	other, err := s.sim.API.Refunds.New(&stripe.RefundParams{PaymentIntent: &s.intent})
 	require.NoError(t, err)
-	require.Equal(t, once.Stuck, s.abandon().State, "a pending refund may still fail")
-
-	s.Advance(time.Minute)
-	require.Equal(t, once.Canceled, s.run().Outcome)
-	require.Equal(t, "ended charge_already_refunded", s.marker())
-}
-
-// Stripe lists the released part of an authorization as a refund too.
-func TestRefund_ReleasedAmountIsNotCountedAsRefunded(t *testing.T) {
-	t.Parallel()
-	s := start(t, held, refund500)
-	_, err := s.sim.API.PaymentIntents.Capture(s.intent,
-		&stripe.PaymentIntentCaptureParams{AmountToCapture: stripe.Int64(600)})
-	require.NoError(t, err)
-	s.sim.FailNext(createRefund, "error_500_with_late_effect")
-	s.run()
+	require.Equal(t, stripe.RefundStatusSucceeded, other.Status)
 	require.Equal(t, once.Waiting, s.run().State)
+	require.True(t, s.abandon().NeedsConsent)
 
-	s.Advance(2 * time.Minute)
+	s.Advance(time.Minute) // the other refund fails, which leaves room for ours
+	s.Advance(time.Hour)
 	require.True(t, s.run().Succeeded())
 }
 
