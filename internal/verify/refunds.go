@@ -79,6 +79,8 @@ const operationsWithoutRefund = `
 	WHERE kind = @refund AND outcome = 'succeeded' AND created_at >= @since
 		AND NOT EXISTS (SELECT FROM refunds r WHERE r.op_key = op.op_key)`
 
+// overRefundedPayments checks two totals: the refunds that the shop has requested, and those that Stripe has made. All
+// refunds together may exceed the payment, because a refund made in Stripe can overtake an unfinished request.
 const overRefundedPayments = `
 	SELECT 'order ' || p.order_id,
 		format('refunds total %s, but only %s %s was paid', sum(r.amount), p.amount, p.currency), false
@@ -86,7 +88,8 @@ const overRefundedPayments = `
 	JOIN refunds r ON r.payment_id = p.id
 	WHERE r.state <> 'failed' AND p.id IN (SELECT payment_id FROM refunds WHERE created_at >= @since)
 	GROUP BY p.id
-	HAVING sum(r.amount) > p.amount`
+	HAVING sum(r.amount) FILTER (WHERE r.op_key IS NOT NULL) > p.amount
+		OR sum(r.amount) FILTER (WHERE r.state = 'succeeded' OR r.op_key IS NULL) > p.amount`
 
 // overRefundedIntents compares refunded with the authorized amount, because Stripe also counts the uncaptured part
 // of an authorization as refunded.

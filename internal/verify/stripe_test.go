@@ -168,6 +168,18 @@ func TestRefunds_PendingUntilOperationIsStuck(t *testing.T) {
 	f.requireViolations(want)
 }
 
+func TestRefunds_MadeInStripeMayOvertakeARequest(t *testing.T) {
+	f := newFixture(t)
+	order := f.paid()
+	f.RequestRefund(order, "rfd_1", 1000)
+	f.RefundInStripe(f.IntentID(order), 3600)
+	require.NoError(t, f.Service.SyncIntent(t.Context(), f.IntentID(order)))
+	f.requireClean()
+
+	f.Exec(`UPDATE refunds SET amount = 3601 WHERE public_id = 'rfd_1'`)
+	f.requireViolations(findings{verify.RefundsMatchStripe: {firstOrder}})
+}
+
 func TestRefunds_FailedAfterSucceeding(t *testing.T) {
 	f := newFixture(t)
 	order := f.order("pm_card_refundFail")
