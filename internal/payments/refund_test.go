@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"once"
+	"once/onceadmin"
 	"shop/internal/orders"
 	"shop/internal/payments"
 	pt "shop/internal/payments/paymentstest"
@@ -233,7 +234,11 @@ func TestRefund_TotalsNeverExceedThePayment(t *testing.T) {
 	}
 
 	f.Advance(25 * time.Hour)
-	require.Equal(t, once.Canceled, f.Abandon(key).Outcome)
+	op := f.Abandon(key)
+	require.True(t, op.NeedsConsent, "the other refunds can still fail")
+	consent := &onceadmin.Consent{By: "ada", Token: onceadmin.Available(op, op.UpdatedAt).Abandon.ConsentToken}
+	require.NoError(t, onceadmin.NewCommands(f.Pool).Abandon(t.Context(), op, consent))
+	require.Equal(t, once.Canceled, f.Run(key).Outcome)
 	f.RequireInvariants()
 }
 
