@@ -357,6 +357,21 @@ func TestOrphan_PendingRefundNeedsAttentionAfterItsOperationIsLost(t *testing.T)
 	require.Zero(t, f.Exceptions())
 }
 
+func TestOrphan_PendingRefundMadeInStripeNeedsAttentionDuringAReturn(t *testing.T) {
+	t.Parallel()
+	f := paymentstest.New(t)
+	intent := f.PayInStripe("payment_method=pm_card_pendingRefund")
+	f.SetRefundStatus(f.RefundInStripe(intent, 100), "pending", "")
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	key, err := requestReturn(f, intent, "act_1")
+	require.NoError(t, err)
+	require.Equal(t, once.Waiting, f.Run(key).State)
+
+	require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+	f.Advance(8 * 24 * time.Hour)
+	require.Equal(t, intent, f.Exceptions().PendingOrphan)
+}
+
 func TestReturnOrphan_ReturnsThePaymentOfAFailedCharge(t *testing.T) {
 	t.Parallel()
 	f := paymentstest.New(t)
