@@ -259,6 +259,31 @@ func TestDo_GivesABackendOnlyAFingerprint(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// The literals were computed with Go 1.26 and go-json-experiment/json of 2026-02-13. Never update them: a build that
+// computes another fingerprint refuses the retry of a request that an earlier build has stored.
+func TestDo_FingerprintIsTheSameInEveryBuild(t *testing.T) {
+	const values = `["\u2028<\/\u001f\ud83d\ude00𝄞", 18446744073709551617, 1.50, 1E21, 1e-7,` +
+		` "2026-03-29T01:59:59.120Z"]`
+	for want, request := range map[string]oncehttp.Request{
+		"f7b0031769795d07b64b32635d2273bb376fb4d92190862abe6baf06c12e0d98": {
+			Body: []byte(`{"\ufb33": 1, "😀": ` + values + `}`),
+		},
+		"8377936b099a547f0751c615c0818a8bcd820f185e60719b0fd472d1801e3a7b": {
+			Query: "b=%F0%9F%98%80&a=x%20y", Body: []byte(values),
+		},
+	} {
+		var got string
+		record := func(e oncehttp.Entry, _ oncehttp.Handler) (oncehttp.Response, error) {
+			got = e.Fingerprint
+			return oncehttp.Response{}, nil
+		}
+		request.Identity = oncehttp.Identity{Scope: "a", Key: "k"}
+		_, err := oncehttp.NewCustomStore(backendFunc(record)).Do(t.Context(), request, nil)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
+
 func TestMiddleware_RecognizesDuplicatesAfterStoreBodyChanges(t *testing.T) {
 	s := newService(t, nil)
 	const body, canonical = `{"b": "<é>", "a": 1.0}`, `{"a":1,"b":"<é>"}`
