@@ -5,7 +5,7 @@ go 1.26.0
 // Keep these versions low. Every requirement, even a test's, is a minimum for the library's users.
 require (
 	github.com/anishathalye/porcupine v0.1.4
-	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875
+	github.com/go-json-experiment/json v1.27.2
 	github.com/jackc/pgx/v5 v5.7.4
 	github.com/stretchr/testify v1.8.4
 	github.com/stripe/stripe-go/v76 v76.25.0

@@ -37,7 +37,7 @@ func TestImports_UpgradeNoModuleOfAService(t *testing.T) {
 
 			// The library adds these, which require nothing.
 			github.com/anishathalye/porcupine v0.1.4
-			github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875
+			github.com/go-json-experiment/json v1.27.2
 			pgregory.net/rapid v1.2.0
 		)
 	`
