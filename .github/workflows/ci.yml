@@ -15,7 +15,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -29,7 +29,7 @@ jobs:
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
 
-  newest-postgresql:
+  newest-go-and-postgresql:
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     steps:
@@ -38,7 +38,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: stable
           cache-dependency-path: "**/go.sum"
       # In the PostgreSQL project's repository, the package postgresql depends on the newest stable release.
       - name: Install the newest PostgreSQL

@@ -19,7 +19,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
-          check-latest: true # the standard library is checked too
+          go-version: stable # the latest govulncheck may need it; this Go's standard library is checked too
       # This checks the library with the shop's versions of its dependencies. Those in its own go.mod are minimums.
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest -tags nomsgpack ./... "$(go -C once list -m)/..."
