@@ -138,7 +138,7 @@ func (d *doctor) checkStripe(ctx context.Context) {
 	fix := "Check that this host can reach Stripe. Leave STRIPE_API_BASE unset unless you run the simulator."
 	if err != nil && oncestripe.AsError(err).Unauthorized() {
 		fix = "Set STRIPE_SECRET_KEY to a key from https://dashboard.stripe.com/apikeys. " +
-			"If it is restricted, grant the permission that the error names."
+			"If it is restricted, grant the permissions in docs/deployment.md#restricted-stripe-keys."
 	}
 	d.stripeOK = d.report("Stripe", err, fix)
 }
