@@ -188,7 +188,7 @@ func (d *doctor) checkMail(ctx context.Context) {
 	}
 
 	fix := "Check the host, port and credentials in SMTP_URL, and that the server accepts MAIL_FROM. " +
-		"For a private CA, set SMTP_CA_FILE."
+		"Port 465 needs smtps://. For a private CA, set SMTP_CA_FILE."
 	if d.config.MailProvider == "resend" {
 		fix = "Check RESEND_API_KEY at https://resend.com/api-keys, and that this host can reach RESEND_BASE_URL."
 	}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/mail"
+	"net/textproto"
 	"net/url"
 	"os"
 	"slices"
@@ -216,6 +217,10 @@ func (s *session) readGreeting() (err error) {
 		conn = tls.Client(conn, s.tls)
 	}
 	s.client, err = smtp.NewClient(conn, s.url.Hostname())
+	if _, replied := errors.AsType[*textproto.Error](err); err != nil && !replied && s.url.Scheme == "smtp" {
+		// A server with implicit TLS waits for a handshake, and never sends a greeting in plain text.
+		return fmt.Errorf("%w; if the server expects TLS from the start, as on port 465, use smtps://", err)
+	}
 	return err
 }
 

@@ -198,6 +198,23 @@ func TestSMTP_AuthenticatesOnlyOverTrustedTLS(t *testing.T) {
 	require.NotContains(t, strings.Join(plaintext.commands, " "), "AUTH")
 }
 
+func TestSMTP_SuggestsImplicitTLSIfThereIsNoGreeting(t *testing.T) {
+	t.Parallel()
+	transport, err := mail.NewSMTP(mail.SMTPConfig{URL: "smtp://localhost:465", From: from})
+	require.NoError(t, err)
+	transport.SetDial(func() net.Conn {
+		client, server := net.Pipe()
+		require.NoError(t, server.Close()) // as a server does that gets no handshake
+		return client
+	})
+	_, err = transport.Send(t.Context(), message)
+	require.ErrorContains(t, err, "smtps://")
+	requireClass(t, nil, err) // an outage looks the same, so the email is retried
+
+	busy := smtpServer{replies: map[string]string{"greeting": "421 busy"}}
+	require.NotContains(t, busy.send(t, mail.SMTPConfig{URL: "smtp://"}).Error(), "smtps://")
+}
+
 // Report: https://github.com/PHPMailer/PHPMailer/issues/104
 func TestSMTP_WaitsForSlowServer(t *testing.T) {
 	t.Parallel()
