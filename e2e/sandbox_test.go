@@ -54,7 +54,12 @@ func TestSandbox_SellsWithoutWebhooksAndKeepsItsAccount(t *testing.T) {
 	require.ErrorContains(t, d.start(), "ARGS=--fresh")
 	require.Contains(t, d.output(), "does not match this database")
 
+	// Deleting the data does not help with any other failure.
 	d.sandboxEnv = sandboxEnv(stripeURL, "first")
+	denyOnce(t, stripeURL, "GET /v1/disputes")
+	require.ErrorContains(t, d.start(), "Correct what has failed")
+	require.NotContains(t, d.output(), "--fresh")
+
 	require.NoError(t, d.start("--no-smoke"))
 	require.NotContains(t, d.output(), "Smoke test: ")
 	d.onlyOrder(t, email)
@@ -65,11 +70,16 @@ func TestSandbox_SellsWithoutWebhooksAndKeepsItsAccount(t *testing.T) {
 	require.EqualError(t, err, "exit status 1", "files with a secret key:\n%s", files)
 
 	// After --fresh, another account is accepted, and a failed smoke test does not keep the store from opening.
-	fault := `{"kind": "permission_denied", "count": 1, "match": {"endpoint": "POST /v1/customers"}}`
-	r, err := readResponse(http.Post(stripeURL+"/_sim/faults", "application/json", strings.NewReader(fault)))
-	require.NoError(t, err)
+	denyOnce(t, stripeURL, "POST /v1/customers")
 	d.sandboxEnv = sandboxEnv(stripeURL, "second")
 	require.NoError(t, d.start("--fresh"))
-	require.Contains(t, d.output(), "Smoke test  FAILED", r)
+	require.Contains(t, d.output(), "Smoke test  FAILED")
 	require.Zero(t, d.count(t, "orders"))
+}
+
+// denyOnce makes the simulator answer the next request to an endpoint with a 403.
+func denyOnce(t *testing.T, stripeURL, endpoint string) {
+	fault := `{"kind": "permission_denied", "count": 1, "match": {"endpoint": "` + endpoint + `"}}`
+	_, err := readResponse(http.Post(stripeURL+"/_sim/faults", "application/json", strings.NewReader(fault)))
+	require.NoError(t, err)
 }

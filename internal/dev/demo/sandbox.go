@@ -1,11 +1,14 @@
 package demo
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"regexp"
+
+	"shop/internal/payments"
 )
 
 // Sandbox is a Stripe test account that replaces the demo's simulator. Its secrets reach other processes only through
@@ -52,8 +55,12 @@ func (d *demo) checkSandbox(ctx context.Context) error {
 		return err
 	}
 	if out, err := doctor.CombinedOutput(); err != nil {
-		return fmt.Errorf("running shop doctor: %w\n%s\nIf you changed Stripe accounts, delete the sandbox's data "+
-			"with make sandbox ARGS=--fresh", err, out)
+		advice := "Correct what has failed above, and run make sandbox again"
+		// The doctor is another process, so its errors arrive only as text.
+		if bytes.Contains(out, []byte(payments.ErrWrongAccount.Error())) {
+			advice = "If you changed Stripe accounts, delete the sandbox's data with make sandbox ARGS=--fresh"
+		}
+		return fmt.Errorf("running shop doctor: %w\n%s\n%s", err, out, advice)
 	}
 	if !d.Sandbox.Smoke {
 		d.smokeResult = "skipped"
