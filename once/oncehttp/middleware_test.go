@@ -250,8 +250,9 @@ func (b backendFunc) Run(_ context.Context, e oncehttp.Entry, handler oncehttp.H
 func TestDo_GivesABackendOnlyAFingerprint(t *testing.T) {
 	body := []byte(`{"password":"secret"}`)
 	store := oncehttp.NewCustomStore(backendFunc(func(e oncehttp.Entry, _ oncehttp.Handler) (oncehttp.Response, error) {
-		require.NotContains(t, fmt.Sprintf("%s", e), "secret")
-		require.Contains(t, fmt.Sprintf("%s", e), fmt.Sprintf("%x", sha256.Sum256(body)))
+		printed := fmt.Sprintf("%s", any(e)) // with any unexported bytes as text, which go vet refuses for an Entry
+		require.NotContains(t, printed, "secret")
+		require.Contains(t, printed, fmt.Sprintf("%x", sha256.Sum256(body)))
 		return oncehttp.Response{}, nil
 	}))
 	request := oncehttp.Request{Identity: oncehttp.Identity{Scope: "a", Key: "k"}, Body: body}
