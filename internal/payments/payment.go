@@ -149,9 +149,9 @@ func lockOrderPayments(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return nil
 }
 
-// LockPayments locks the payments of a charge's order until tx ends, which holds off refunds and settlements.
-func LockPayments(ctx context.Context, tx pgx.Tx, charge once.Operation) error {
-	return lockOrderPayments(ctx, tx, orderIDOf(charge))
+// LockPayments locks the payments of an operation's order until tx ends, which holds off refunds and settlements.
+func LockPayments(ctx context.Context, tx pgx.Tx, op once.Operation) error {
+	return lockOrderPayments(ctx, tx, orderIDOf(op))
 }
 
 // lockPaymentByIntent locks a payment and then reads it. It returns pgx.ErrNoRows if there is none.

@@ -179,6 +179,7 @@ type Approval struct {
 	RequestedAt  time.Time
 	State        string // pending, approved or rejected
 	Expired      bool
+	Outdated     bool // its target has changed since it was requested
 	DecidedBy    string
 	Decision     string
 }

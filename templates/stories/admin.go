@@ -210,11 +210,14 @@ func actionStories() []Story {
 		{"audit entry", "Action", admin.AuditEntryPage(entry)},
 		{"jobs", "Action", admin.JobsPage(jobs)},
 	}
-	for _, state := range []string{"pending", "approved", "rejected"} {
+	for _, state := range []string{"pending", "outdated", "approved", "rejected"} {
 		v := admin.ApprovalView{Shell: adminShell, Row: admin.Approval{
 			State: state, Action: "refund", Amount: "$237.00", Subject: "order 1042", Reason: "Arrived damaged",
 			RequestedBy: "Grace Hopper", RequestedAt: storyNow, DecidedBy: "Ada Lovelace",
 		}}
+		if state == "outdated" {
+			v.Row.State, v.Row.Outdated, v.CannotApprove = "pending", true, "The payment has changed."
+		}
 		stories = append(stories, Story{state, "Approval", admin.ApprovalPage(v)})
 	}
 	return stories

@@ -39,18 +39,6 @@ func TestRetry_WithdrawsARequestToAbandon(t *testing.T) {
 	require.Equal(t, []int64{3600}, f.Charged())
 }
 
-func TestRetry_IsNotApprovedAfterALaterRequestToAbandon(t *testing.T) {
-	t.Parallel()
-	f := newFixtureWithLimits(t, tenDollars)
-	key := f.stuckCharge()
-	retry := f.submit(request(actions.Retry, key))
-	f.perform(request(actions.Abandon, key))
-
-	err := f.step(f.approve, retry.ID, bob)
-	require.Equal(t, once.Canceled, f.Run(key).Outcome)
-	requireConflict(t, "changed since this request", err)
-}
-
 func TestOtherActions_KeepARequestToAbandon(t *testing.T) {
 	t.Parallel()
 	for name, act := range map[string]func(*fixture, once.Key){
@@ -129,6 +117,7 @@ func TestConsent_IsRequiredStoredAndCoversOnlyWhatWasSeen(t *testing.T) {
 		return r.ID
 	}
 	refused := func(id, reason string) {
+		require.True(t, f.isOutdated(id))
 		before, err := f.Op(key), f.step(f.approve, id, bob)
 		requireKind(t, apperr.Conflict, err)
 		require.ErrorContains(t, err, reason)

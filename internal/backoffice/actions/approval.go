@@ -37,6 +37,7 @@ type Approval struct {
 	Reason   string
 	Tracking orders.Tracking // for Ship; not set in lists
 	Consent  string          // see Request; not set in lists
+	Version  string          // of the target when it was requested; not set in lists
 
 	Settlement SettlementParams // not set in lists
 
@@ -88,8 +89,8 @@ func (s *Service) exceedsLimit(m money.Money) bool {
 	return s.DualApprovalEnabled() && m.Amount > s.config.DualApprovalAbove[m.Currency]
 }
 
-// Approve approves a pending action and performs it in the requester's name. It fails if the action is no longer
-// available or the requester is no longer an operator. The caller must then roll tx back.
+// Approve approves a pending action and performs it in the requester's name. It fails if the request is outdated,
+// the action is unavailable or the requester is no longer an operator. The caller must then roll tx back.
 func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Actor, reason string) (Result, error) {
 	a, err := lockPendingApproval(ctx, tx, id)
 	if err != nil {
@@ -110,7 +111,7 @@ func (s *Service) Approve(ctx context.Context, tx pgx.Tx, id string, by auth.Act
 	r := Request{
 		ID: a.ID, Name: a.Action, Key: a.OpKey, PaymentIntent: a.SubjectID, Actor: requester, Reason: a.Reason,
 		Amount: a.Amount, Tracking: a.Tracking, Consent: a.Consent, Settlement: a.Settlement, Confirmed: true,
-		approvedBy: by.Name,
+		Version: a.Version, approvedBy: by.Name,
 	}
 	switch a.Action {
 	case EraseCustomer:
@@ -206,10 +207,10 @@ func ApprovalsVersion(ctx context.Context, db postgres.DB) (version string, err 
 func requestApproval(ctx context.Context, tx pgx.Tx, a Approval, by auth.Actor) (Result, error) {
 	_, err := tx.Exec(ctx, `
 		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency,
-			reason, requested_by, requested_name, tracking, consent, settlement)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)`,
+			reason, requested_by, requested_name, tracking, consent, settlement, version)
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`,
 		a.ID, a.Action, a.OpKey, a.SubjectType, a.SubjectID, a.Amount, a.Currency,
-		a.Reason, by.ID, by.Name, a.Tracking, a.Consent, a.Settlement)
+		a.Reason, by.ID, by.Name, a.Tracking, a.Consent, a.Settlement, a.Version)
 	if postgres.Code(err) == pgerrcode.UniqueViolation {
 		return Result{}, ErrTokenReused
 	}
@@ -254,7 +255,7 @@ func lockPendingApproval(ctx context.Context, tx pgx.Tx, id string) (Approval, e
 
 func getApproval(ctx context.Context, db postgres.DB, id, lockClause string) (Approval, error) {
 	found, err := queryAll[Approval](ctx, db, "an approval request", `
-		SELECT `+approvalColumns+`, tracking, consent, settlement,
+		SELECT `+approvalColumns+`, tracking, consent, settlement, version,
 			coalesce(decided_name, '') AS decided_name, decided_at, coalesce(decision, '') AS decision
 		FROM approval_requests
 		WHERE id = $1 `+lockClause, id)

@@ -25,7 +25,7 @@ type Action struct {
 	Suggested    money.Money    // if Partial, the amount to offer instead of Amount; optional
 	Outcomes     []once.Outcome // the choices for Request.Outcome, if any
 	Irreversible bool           // it requires Request.Confirmed
-	Version      string         // identifies what was described; see Request and SettlementParams
+	Version      string         // of the target as it was described; see version.go
 
 	// Consent, if not empty, is the Request.Consent with which the actor makes the ConsentStatement. It records
 	// what the actor was shown, and when. See onceadmin.Consent.
@@ -92,7 +92,7 @@ func (d definition) on(t target) (a Action) {
 	default:
 		a = unavailable("This action does not apply to the operation in its current state.")
 	}
-	a.Name = d.name
+	a.Name, a.Version = d.name, t.version()
 	return a
 }
 

@@ -36,7 +36,6 @@ var retry = definition{
 			a.Description = t.nextAttempt("Tries again to send this same email, to finish this operation.").Description
 		}
 		if t.beingAbandoned() {
-			// The confirmation also rejects a form that was opened before the operation was abandoned.
 			a.Description, a.Irreversible = "Withdraws the request to abandon the operation. "+a.Description, true
 		}
 		return under(t.commands.Retry, a)

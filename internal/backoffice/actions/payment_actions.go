@@ -131,7 +131,6 @@ var refund = definition{
 				"A refund first pays what is owed. Only the rest counts as a new refund.",
 				a.Suggested, t.debt.Cause)
 			a.Warning = t.debt.Advice()
-			a.Version = fmt.Sprint(a.Suggested.Amount) // another operator may pay the debt while this form is open
 		} else {
 			a.Warning = repaidWarning(t.payment) // a debt's advice includes the repayment
 		}

@@ -54,25 +54,6 @@ func TestActions_LeaveOutWhatAChargebackHasTaken(t *testing.T) {
 	requireConflict(t, "chargeback has taken the money", f.try(refund(key, 100)))
 }
 
-func TestReturnPayment_CannotBeApprovedOnceItsAmountHasGrown(t *testing.T) {
-	t.Parallel()
-	f := newFixtureWithLimits(t, tenDollars)
-	intent := f.PayInStripe("amount=3600")
-	refundID := f.RefundInStripe(intent, 3000)
-	f.sync(intent)
-	pending := f.submit(returnOf(intent)) // over the limit only together with the refund
-	require.EqualValues(t, 600, pending.Amount)
-
-	f.SetRefundStatus(refundID, "failed", "unknown")
-	f.sync(intent)
-	requireConflict(t, "now holds $36.00", f.step(f.approve, pending.ID, bob))
-
-	f.RefundInStripe(intent, 3100)
-	f.sync(intent)
-	require.NoError(t, f.step(f.approve, pending.ID, bob))
-	require.Equal(t, 1, f.audited(`action = 'return_payment' AND after @> '{"amount": 500}'`))
-}
-
 func TestReturnPayment_IsRefusedDuringAChargebackAndAfterASettlement(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

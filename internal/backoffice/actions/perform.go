@@ -38,7 +38,7 @@ type Request struct {
 	Recipient string          // for ResendReceipt; if not empty, it becomes the order's email address
 	Confirmed bool            // the actor acknowledged that the action is irreversible
 	Consent   string          // Action.Consent, if the actor makes the ConsentStatement
-	Version   string          // for Refund; the Action.Version that the actor was shown, if any
+	Version   string          // the Action.Version that the actor was shown; optional for Perform
 
 	Settlement SettlementParams // for MarkSettled and UndoSettlement
 
@@ -98,10 +98,7 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, er
 	if r.approvedBy == "" && s.exceedsLimit(action.counted(amount)) {
 		return requestApproval(ctx, tx, Approval{
 			ID: r.ID, Action: r.Name, OpKey: t.Key, SubjectType: t.SubjectType, SubjectID: t.SubjectID,
-			Money: amount, Reason: r.Reason, Tracking: r.Tracking, Consent: r.Consent,
-			Settlement: SettlementParams{
-				Reissued: min(amount.Amount, action.Suggested.Amount), Reversible: !action.Irreversible,
-			},
+			Money: amount, Reason: r.Reason, Tracking: r.Tracking, Consent: r.Consent, Version: action.Version,
 		}, r.Actor)
 	}
 
@@ -180,19 +177,8 @@ func (a Action) validate(r Request) (money.Money, error) {
 	switch {
 	case a.Unavailable != "":
 		return money.Money{}, conflict("%s", a.Unavailable)
-	case r.Version != "" && r.Version != a.Version:
-		return money.Money{}, conflict(
-			"What the customer is owed has changed since this form was opened. Review the order and try again.")
-	case r.Settlement.Reissued > a.Suggested.Amount:
-		return money.Money{}, conflict(
-			"The customer is owed less than when this refund was requested. Reject it, and review the order.")
-	case r.Settlement.Reversible && a.Irreversible:
-		// The operation was abandoned while this Retry awaited approval. Retrying would withdraw the abandonment.
-		return money.Money{}, conflict(
-			"The operation has changed since this request. Reject it, and review the operation.")
-	case a.Name == ReturnPayment && r.approvedBy != "" && a.Amount.Amount > r.Amount:
-		// A refund failed while this request awaited approval, so Return would now send more than was requested.
-		return money.Money{}, conflict("The payment now holds %s. Reject this request, and submit a new one.", a.Amount)
+	case r.Version != a.Version && (r.Version != "" || r.approvedBy != ""):
+		return money.Money{}, r.errOutdated()
 	case r.Consent != "" && refusal != nil && r.approvedBy != "":
 		return money.Money{}, conflict("Nothing was changed: %s. Reject this request, and submit a new one.", refusal)
 	case r.Consent != "" && refusal != nil:

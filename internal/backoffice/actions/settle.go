@@ -18,19 +18,11 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// SettlementParams are the parameters of MarkSettled and UndoSettlement. An approval request stores them. It also
-// keeps two facts about other actions here, by which an approval notices that the request is outdated.
+// SettlementParams are the parameters of MarkSettled and UndoSettlement. An approval request stores them.
 type SettlementParams struct {
 	ID            int64  `json:"id,omitempty"` // of the settlement to undo
 	PaymentIntent string `json:"payment_intent,omitempty"`
-	Repaid        int64  `json:"repaid,omitempty"`  // outside Stripe, in minor units
-	Version       string `json:"version,omitempty"` // the Action.Version that the actor was shown
-
-	// Reissued is for Refund instead: how much of its amount was to pay a debt, in minor units.
-	Reissued int64 `json:"reissued,omitempty"`
-	// Reversible is for the actions on operations: the requester was not asked for Request.Confirmed. For Retry, that
-	// means that the operation had not been abandoned.
-	Reversible bool `json:"reversible,omitempty"`
+	Repaid        int64  `json:"repaid,omitempty"` // outside Stripe, in minor units
 }
 
 // DescribeSettle returns the MarkSettled action for a PaymentIntent, and what it would settle.
@@ -51,8 +43,8 @@ func (s *Service) DescribeSettle(
 	return a, u, err
 }
 
-// Settle marks a PaymentIntent as settled, or submits that for dual approval. It uses r's ID, Actor and Settlement, and
-// its Reason as the note. The caller must roll tx back after an error.
+// Settle marks a PaymentIntent as settled, or submits that for dual approval. It uses r's ID, Actor, Version and
+// Settlement, and its Reason as the note. The caller must roll tx back after an error.
 func (s *Service) Settle(ctx context.Context, tx pgx.Tx, r Request) (Result, error) {
 	if err := r.authorize(auth.Operator); err != nil {
 		return Result{}, err
@@ -65,13 +57,13 @@ func (s *Service) Settle(ctx context.Context, tx pgx.Tx, r Request) (Result, err
 	if err != nil {
 		return Result{}, err
 	}
-	if r.approvedBy != "" && r.Settlement.Version != a.Version {
-		return Result{}, conflict("The payment has changed since this request. Reject it, and submit a new one.")
+	if r.Version != a.Version {
+		return Result{}, r.errOutdated()
 	}
 
 	r.Reason = strings.TrimSpace(r.Reason)
 	request := payments.SettleRequest{
-		PaymentIntent: u.PaymentIntent, Version: r.Settlement.Version, Repaid: r.Settlement.Repaid,
+		PaymentIntent: u.PaymentIntent, Version: r.Version, Repaid: r.Settlement.Repaid,
 		Note: r.Reason, Actor: r.Actor.Name,
 	}
 	if err := u.Check(request); err != nil {
@@ -90,8 +82,8 @@ func (s *Service) DescribeUndo(ctx context.Context, settled payments.Settlement,
 	return s.restrict(a, by), err
 }
 
-// Undo undoes a settlement, or submits that for dual approval. It uses r's ID, Actor and Reason, and the ID and Version
-// of r.Settlement. The caller must roll tx back after an error.
+// Undo undoes a settlement, or submits that for dual approval. It uses r's ID, Actor, Reason and
+// Version, and the ID of r.Settlement. The caller must roll tx back after an error.
 func (s *Service) Undo(ctx context.Context, tx pgx.Tx, r Request) (Result, error) {
 	if err := r.normalize(auth.Operator); err != nil {
 		return Result{}, err
@@ -104,8 +96,8 @@ func (s *Service) Undo(ctx context.Context, tx pgx.Tx, r Request) (Result, error
 	if err != nil {
 		return Result{}, err
 	}
-	if r.Settlement.Version != a.Version {
-		return Result{}, conflict("This form was opened for another settlement. Reload the page.")
+	if r.Version != a.Version {
+		return Result{}, r.errOutdated()
 	}
 
 	r.Settlement.PaymentIntent, r.Settlement.Repaid = settled.PaymentIntent, settled.Repaid.Amount
@@ -125,7 +117,7 @@ func (s *Service) changeSettlement(
 	if r.approvedBy == "" && s.exceedsLimit(a.counted(a.Amount)) {
 		return requestApproval(ctx, tx, Approval{
 			ID: r.ID, Action: a.Name, SubjectType: subjectType, SubjectID: subjectID,
-			Money: a.Amount, Reason: r.Reason, Settlement: r.Settlement,
+			Money: a.Amount, Reason: r.Reason, Settlement: r.Settlement, Version: a.Version,
 		}, r.Actor)
 	}
 
@@ -186,9 +178,12 @@ func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Ac
 
 // undoAction describes UndoSettlement. It also returns a Conflict error if the action is unavailable.
 func undoAction(ctx context.Context, db postgres.DB, settled payments.Settlement) (Action, error) {
+	version, err := payments.SettlementVersion(ctx, db, settled)
+	if err != nil {
+		return Action{}, err
+	}
 	a := Action{
-		Name: UndoSettlement, Amount: settled.Amount,
-		Version: fmt.Sprint(settled.SettledAt.UnixMicro()), // after a restore, another settlement can get the same ID
+		Name: UndoSettlement, Amount: settled.Amount, Version: digest(version),
 		Description: fmt.Sprintf("Withdraws the settlement of %s by %s. Whatever is still unresolved needs attention "+
 			"again. Nothing is sent to Stripe.", settled.Amount, settled.SettledBy),
 		Warning: undoWarning(settled.Repaid),

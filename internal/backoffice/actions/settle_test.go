@@ -42,9 +42,8 @@ func (f *fixture) describeSettle(intent string) actions.Action {
 // settleForm opens and fills in the form of MarkSettled.
 func (f *fixture) settleForm(intent string, repaid int64) actions.Request {
 	r := request(actions.MarkSettled, "")
-	r.Settlement = actions.SettlementParams{
-		PaymentIntent: intent, Repaid: repaid, Version: f.describeSettle(intent).Version,
-	}
+	r.Settlement = actions.SettlementParams{PaymentIntent: intent, Repaid: repaid}
+	r.Version = f.describeSettle(intent).Version
 	return r
 }
 
@@ -56,7 +55,7 @@ func (f *fixture) undoForm() (actions.Action, actions.Request) {
 	action, err := f.actions.DescribeUndo(f.T.Context(), latest[0], ada)
 	require.NoError(f.T, err)
 	r := request(actions.UndoSettlement, "")
-	r.Settlement = actions.SettlementParams{ID: latest[0].ID, Version: action.Version}
+	r.Settlement.ID, r.Version = latest[0].ID, action.Version
 	return action, r
 }
 
@@ -82,9 +81,9 @@ func TestSettle_EndsADebtOnceUntilItIsUndone(t *testing.T) {
 	shown, undo := f.undoForm()
 	require.Contains(t, shown.Warning, "$8.00 recorded as repaid becomes refundable")
 	byViewer, beforeRestore := undo, undo
-	byViewer.Actor, beforeRestore.Settlement.Version = vic, "1"
+	byViewer.Actor, beforeRestore.Version = vic, "1"
 	requireKind(t, apperr.Forbidden, f.try(byViewer))
-	requireConflict(t, "another settlement", f.try(beforeRestore))
+	requireConflict(t, "changed since this form was opened", f.try(beforeRestore))
 	f.perform(undo)
 	requireConflict(t, "already been undone", f.try(undo))
 	requireConflict(t, "changed since this form was opened", f.try(settle))
@@ -219,23 +218,15 @@ func TestRefund_RefusesADebtThatIsRepaidWhileItWaitsForThePayment(t *testing.T) 
 		f.awaitLockWaiter()
 		return nil
 	})
-	requireConflict(t, "is owed has changed", <-reissued)
+	requireConflict(t, "changed since this form was opened", <-reissued)
 }
 
-func TestRefund_IsNotApprovedOnceItsDebtHasBeenPaid(t *testing.T) {
+func TestRefund_SuggestsOnlyTheDebtThatAwaitsNoApproval(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
-	order, intent := f.owed(2400)
-	first, form := f.submit(refund(chargeOf(order), 1200)), refund(chargeOf(order), 1200)
+	order, _ := f.owed(2400)
+	f.submit(refund(chargeOf(order), 1200))
 	shown := f.describe(actions.Refund, chargeOf(order))
 	require.Contains(t, shown.Description, "Another $12.00 is awaiting approval")
 	require.EqualValues(t, 1200, shown.Suggested.Amount)
-	form.Version = shown.Version
-	second := f.submit(form)
-	f.Advance(time.Minute) // Stripe dates refunds in seconds, and only one that follows the failure pays the debt
-	f.RefundInStripe(intent, 1200)
-	f.sync(intent)
-
-	require.NoError(t, f.step(f.approve, first.ID, bob))
-	requireConflict(t, "is owed less", f.step(f.approve, second.ID, bob))
 }

@@ -27,6 +27,8 @@ type target struct {
 	commands onceadmin.Availability
 	amount   money.Money // what the operation itself moves
 
+	paymentVersion string // see payments.OperationVersion
+
 	charge           payments.Charge   // unless it has succeeded
 	payment          payments.Payment  // made by a successful charge
 	order            orders.Order      // of the payment
@@ -67,8 +69,10 @@ func lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
 	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
-	if err == nil && r.Name == Refund {
-		err = payments.LockPayments(ctx, tx, op) // a settlement does not lock the operation, but changes what is owed
+	// Refunds and settlements change the version without locking the operation. Ship leaves this lock to
+	// payments.RequestShipment, which must lock the shipment first.
+	if err == nil && payments.ChangesPayment(op) && r.Name != Ship {
+		err = payments.LockPayments(ctx, tx, op)
 	}
 	if err != nil {
 		return target{}, err
@@ -81,7 +85,11 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 	if err != nil {
 		return target{}, err
 	}
+	// Read the version first. If the payment changes during the other reads, the version is then outdated, not too new.
 	t := newTarget(op, now)
+	if t.paymentVersion, err = payments.OperationVersion(ctx, db, op); err != nil {
+		return target{}, err
+	}
 	switch {
 	case op.Kind == payments.EventKind:
 		err = t.loadOrphan(ctx, db)

@@ -90,15 +90,19 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	if err != nil {
 		return err
 	}
+	outdated, err := a.Actions.IsOutdated(c.Request.Context(), r)
+	if err != nil {
+		return err
+	}
 
 	v := views.ApprovalView{
-		Shell: a.shell(c), CannotApprove: approvalBlocker(c, r),
+		Shell: a.shell(c), CannotApprove: approvalBlocker(c, r, outdated),
 		ReasonInput: formOf(c).Get("reason"), Errors: problem.forField("reason"),
 		Row: views.Approval{
 			URL: approvalURL(r.ID), Action: r.Action.Label(), Amount: r.String(), Reason: r.Reason,
 			Subject: r.SubjectType + " " + r.SubjectID, OperationURL: returnURL(r.SubjectID),
 			RequestedBy: r.RequestedName, RequestedAt: r.RequestedAt, State: r.State, Expired: r.Expired,
-			DecidedBy: r.DecidedName, Decision: r.Decision,
+			Outdated: outdated, DecidedBy: r.DecidedName, Decision: r.Decision,
 		},
 	}
 	if r.IsErasure() {
@@ -128,14 +132,21 @@ func (a *Admin) approvalJSON(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
+	outdated, err := a.Actions.IsOutdated(c.Request.Context(), r)
+	if err != nil {
+		return err
+	}
 	return writeJSON(c, fieldsObject(append(approvalFields(r),
-		data("state", r.State), data("approval_blocker", approvalBlocker(c, r)),
+		data("state", r.State), data("approval_blocker", approvalBlocker(c, r, outdated)),
 		data("decided_by", r.DecidedName), data("decided_at", r.DecidedAt), data("decision", r.Decision),
 	)))
 }
 
 // approvalBlocker returns why the signed-in user cannot approve r, or "" if they can.
-func approvalBlocker(c *gin.Context, r actions.Approval) string {
+func approvalBlocker(c *gin.Context, r actions.Approval, outdated bool) string {
+	if outdated {
+		return actions.OutdatedMessage
+	}
 	if e, ok := errors.AsType[*apperr.Error](actions.CheckApprover(r, actorOf(c))); ok {
 		return e.Message
 	}

@@ -67,7 +67,7 @@ func TestReturnForm_ShowsWhatIsLeft(t *testing.T) {
 
 	f.SetRefundStatus(refundID, "failed", "unknown")
 	f.syncIntent(intent)
-	bob.post(request, approve).want(409, "now holds $36.00")
+	bob.post(request, approve).want(409, "changed since this request")
 
 	f.RefundInStripe(intent, 3000)
 	f.syncIntent(intent)

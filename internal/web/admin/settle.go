@@ -92,9 +92,11 @@ func (a *Admin) loadUndoAction(c *gin.Context) (page actionPage, err error) {
 	return page, err
 }
 
-// settlementRequest completes params from the submitted form.
+// settlementRequest returns the request that the submitted form makes with params.
 func settlementRequest(c *gin.Context, params actions.SettlementParams) actions.Request {
 	form := formOf(c)
-	params.Version = form.Get("version")
-	return actions.Request{ID: form.Get(tokenField), Actor: actorOf(c), Reason: form.Get("reason"), Settlement: params}
+	return actions.Request{
+		ID: form.Get(tokenField), Actor: actorOf(c), Reason: form.Get("reason"), Version: form.Get("version"),
+		Settlement: params,
+	}
 }

@@ -75,7 +75,7 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	path, form = bob.openForm(page, undoLink)
 	bob.get(path).want(200, "would pay them twice")
 	bob.post(path, with(form, "reason", "")).wantInvalid("reason")
-	bob.post(path, with(form, "version", "1")).want(409, "another settlement")
+	bob.post(path, with(form, "version", "1")).want(409, "changed since this form was opened")
 	bob.post(path, form).want(303)
 	bob.post(path, with(form, "action_id", actions.NewID())).want(409, "already")
 	require.Zero(t, bob.get(page).want(200, "Settlement undone", "Owed refunds").count(undoLink))
@@ -178,7 +178,7 @@ func TestRefundForm_RefusesADebtThatWasPaidInTheMeantime(t *testing.T) {
 			path, form := ada.openForm(list, refundLink, "amount", "9.00", "confirm", "on")
 
 			bob.post(bob.openForm(list, link, "amount", "9.00", "confirm", "on")).want(303)
-			ada.post(path, form).want(409, "is owed has changed")
+			ada.post(path, form).want(409, "changed since this form was opened")
 		})
 	}
 }
