@@ -61,7 +61,8 @@ func ShipmentKey(orderPublicID string) once.Key {
 
 // RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
 // updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, disputed,
-// owed in full, being settled, erased or out of stock. The caller must roll tx back on error.
+// owed in full, erased or out of stock, or if a settlement or full refund awaits approval. The caller must roll tx back
+// on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it, or is a Conflict if that is held for doubts which
@@ -197,9 +198,9 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 }
 
 // CheckNotRefunded returns a Conflict if a paid order cannot ship because all of its money, apart from tips, has gone
-// back to the customer, is on its way back, or is owed.
+// back to the customer, is on its way back, is owed, or would go back if the pending requests were approved.
 func CheckNotRefunded(ctx context.Context, db postgres.DB, orderID int64) error {
-	promised, err := isFullyRefunded(ctx, db, orderID, refundScope{pending: true, owed: true})
+	promised, err := isFullyRefunded(ctx, db, orderID, refundScope{pending: true, owed: true, unapproved: true})
 	if err != nil || !promised {
 		return err
 	}
@@ -209,8 +210,15 @@ func CheckNotRefunded(ctx context.Context, db postgres.DB, orderID int64) error 
 	case refunded:
 		return apperr.New(apperr.Conflict, "The order cannot ship because it is fully refunded or repaid.")
 	}
-	return apperr.New(apperr.Conflict, "The order cannot ship because a refund failed, and all that is left of its "+
-		"payment is owed to the customer. If they take the goods instead, mark the payment as settled with 0.")
+	switch owed, err := isFullyRefunded(ctx, db, orderID, refundScope{pending: true, owed: true}); {
+	case err != nil:
+		return err
+	case owed:
+		return apperr.New(apperr.Conflict, "The order cannot ship because a refund failed, and all that is left of "+
+			"its payment is owed to the customer. If they take the goods instead, mark the payment as settled with 0.")
+	}
+	return apperr.New(apperr.Conflict, "The order cannot ship because a full refund awaits approval. "+
+		"Approve or reject that request in the dashboard first.")
 }
 
 func checkUndisputed(ctx context.Context, tx pgx.Tx, orderID int64) error {

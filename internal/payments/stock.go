@@ -13,10 +13,27 @@ import (
 
 // refundScope is what counts when deciding whether an order is fully refunded.
 type refundScope struct {
-	tips    bool // tips must be refunded too
-	pending bool // a pending refund counts like one that has succeeded
-	owed    bool // a Debt counts too
+	tips       bool // tips must be refunded too
+	pending    bool // a pending refund counts like one that has succeeded
+	owed       bool // a Debt counts too
+	unapproved bool // so does a refund that awaits approval
 }
+
+// awaitingApproval is the total of the payment p's refunds that await approval, or NULL if there are none. It includes
+// the refunds that have failed since, so that a failure cannot turn a request for the rest into a partial one.
+const awaitingApproval = `(
+	SELECT requested.total + (
+		SELECT coalesce(sum(amount), 0)
+		FROM refunds
+		WHERE order_id = p.order_id AND payment_id = p.id AND state = 'failed' AND created_at < requested.since
+			AND coalesce(reversed_at, finalized_at) > requested.since
+	)
+	FROM (
+		SELECT sum(amount) AS total, min(requested_at) AS since
+		FROM refund_approvals
+		WHERE op_key = p.op_key AND state = 'pending'
+	) requested
+)`
 
 // fullyRefunded returns the SQL condition that refunds and repayments cover each payment of a paid order. orderID is an
 // expression.
@@ -24,6 +41,9 @@ func fullyRefunded(orderID string, scope refundScope) string {
 	owed := "0"
 	if scope.owed {
 		owed = "coalesce((SELECT amount FROM debts WHERE payment_id = p.id), 0)"
+	}
+	if scope.unapproved { // a refund pays the debt first, so the two amounts overlap
+		owed = "greatest(" + owed + ", " + awaitingApproval + ")"
 	}
 	return fmt.Sprintf(`NOT EXISTS (
 		SELECT

@@ -172,6 +172,16 @@ func (s *Service) PendingApprovals(ctx context.Context, after ApprovalCursor, li
 		LIMIT $3`, after.RequestedAt, after.ID, limit)
 }
 
+// OrderApprovals lists an order's requests that await a decision, oldest first, including those that have expired.
+func (s *Service) OrderApprovals(ctx context.Context, o orders.Order) ([]Approval, error) {
+	return queryAll[Approval](ctx, s.config.Pool, "an order's pending approvals", `
+		SELECT `+approvalColumns+`
+		FROM approval_requests
+		WHERE state = 'pending' AND subject_type = $1 AND subject_id = $2
+		ORDER BY requested_at, id
+		LIMIT $3`, orders.SubjectType, o.SubjectID(), maxPerOrder)
+}
+
 // CountPendingApprovals counts the requests that can still be approved, up to limit.
 func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, err error) {
 	err = s.config.Pool.QueryRow(ctx, `

@@ -9,6 +9,9 @@ import (
 	"once"
 	"shop/internal/backoffice/actions"
 	"shop/internal/backoffice/auth"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	"shop/internal/payments/paymentstest"
 	"shop/internal/platform/apperr"
 )
 
@@ -160,4 +163,45 @@ func TestDualApproval_CoversTheCaptureOfAShipment(t *testing.T) {
 	require.Equal(t, 1, f.Count(`SELECT count(*) FROM captures`))
 	require.Equal(t, ship.Tracking, f.Order(order).Shipment.Tracking)
 	require.False(t, f.perform(request(actions.Ship, f.paidCharge())).AwaitingApproval, "no money moves")
+}
+
+func TestDualApproval_FullRefundHoldsTheShipmentUntilItIsDecided(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	ship := func(order orders.Order) error { // as the API and the CLI do
+		r := payments.ShipmentRequest{OrderID: order.ID}
+		_, _, err := paymentstest.Submit(f.Fixture, payments.RequestShipment, r)
+		return err
+	}
+
+	// Two requests add up to the payment, and they hold it even after they have expired.
+	order := f.Paid()
+	key := chargeOf(order)
+	f.requestRefundApproval(key, 2000)
+	rest := f.requestRefundApproval(key, 1600)
+	requireConflict(t, "full refund awaits approval", f.try(request(actions.Ship, key)))
+	f.Advance(25 * time.Hour)
+	requireConflict(t, "full refund awaits approval", ship(order))
+	require.NoError(t, f.step(f.actions.Reject, rest, bob))
+	require.NoError(t, ship(order))
+
+	// A reissue is the same money as its debt.
+	order, _ = f.owed(1800)
+	f.requestRefundApproval(chargeOf(order), 1800)
+	require.NoError(t, ship(order))
+
+	// A request for the rest still holds the order if the earlier refund fails.
+	order = f.Paid()
+	earlier := f.Succeed(f.RequestRefund(order, "rfd_1", 600))
+	f.requestRefundApproval(chargeOf(order), 3000)
+	f.SetRefundStatus(earlier.ProviderRef, "failed", "unknown")
+	f.sync(f.IntentID(order))
+	requireConflict(t, "full refund awaits approval", ship(order))
+
+	// A shipment that was requested earlier stops, and that does not make the refund outdated.
+	order = f.Paid()
+	shipment := f.RequestShipment(order)
+	full := f.requestRefundApproval(chargeOf(order), 0)
+	require.Equal(t, payments.ReasonNotPaid, f.Run(shipment).Reason)
+	require.NoError(t, f.step(f.approve, full, bob))
 }

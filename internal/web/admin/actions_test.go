@@ -215,6 +215,24 @@ func TestApprovalForm_DecidesOnce(t *testing.T) {
 	require.Equal(t, []int64{1500}, f.Refunded())
 }
 
+func TestApprovalPages_ShowAPendingRefundAndWhenItIsOutdated(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, bob, order := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), f.Paid()
+	request := ada.post(refundURL(order), newForm("amount", "15")).redirect()
+	page := bob.get("/admin/orders/"+order.SubjectID()).want(200, "Awaiting approval", "$15.00")
+	require.Equal(t, request, page.href("#approvals tbody a"))
+	require.NotContains(t, page.Text(), "No refunds")
+	require.Equal(t, 1, bob.get(request).count("button[value=approve]"))
+
+	f.RefundInStripe(f.IntentID(order), 1500)
+	f.Notify("refund.created", f.IntentID(order))
+	require.Zero(t, bob.get(request).want(200, "Request outdated").count("button[value=approve]"))
+	require.Contains(t, bob.json(request)["approval_blocker"], "changed since this request")
+	bob.post(request, reject).want(303)
+	require.Zero(t, bob.get("/admin/orders/"+order.SubjectID()).count("#approvals"))
+}
+
 func TestJobsUI_RequiresAReasonAndAuditsChanges(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -175,7 +175,8 @@ func customerStat(o orders.Order) views.Stat {
 	return views.Stat{Label: "Customer", Text: o.Name, Note: o.Email, URL: search}
 }
 
-// orderSections returns the tables on an order's page. Exceptions and settlements come first, if there are any.
+// orderSections returns the tables on an order's page. Exceptions, settlements and requests that await approval come
+// first, if there are any.
 func (a *Admin) orderSections(
 	ctx context.Context, o orders.Order, ops []once.Operation,
 ) ([]views.Section, error) {
@@ -184,6 +185,12 @@ func (a *Admin) orderSections(
 	if err := r.embed(ctx, q, a.exceptionLists()...); err != nil {
 		return nil, err
 	}
+	pending, err := a.Actions.OrderApprovals(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	r.sections = append(r.sections,
+		views.Section{Name: "approvals", Heading: "Awaiting approval", Table: tableOf(pending, approvalFields)})
 	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })
 
 	r.sections = append(r.sections,
@@ -193,9 +200,13 @@ func (a *Admin) orderSections(
 	if err := r.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList()); err != nil {
 		return nil, err
 	}
+	refundRequested := slices.ContainsFunc(pending, func(a actions.Approval) bool { return a.Action == actions.Refund })
 	for i := range r.sections {
 		s := &r.sections[i]
 		s.Lead = ""
+		if s.Name == "refunds" && refundRequested {
+			s.Empty = "A refund awaits approval."
+		}
 		if s.Footer.NextURL != "" {
 			s.Footer.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
 		}
