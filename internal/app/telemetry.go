@@ -169,7 +169,7 @@ func (p *process) stateMetrics() task {
 		o.ObserveFloat64(lag, backlog.Lag.Seconds())
 
 		for _, alert := range active {
-			o.ObserveInt64(alerting, 1, telemetry.Labels("code", alert.Code))
+			o.ObserveInt64(alerting, 1, telemetry.Labels("code", alert.Condition()))
 		}
 		for _, result := range status.Report.Results {
 			o.ObserveInt64(violations, result.Failed, telemetry.Labels("invariant", result.Title))

@@ -201,6 +201,9 @@ func (s *Service) importRefund(ctx context.Context, tx pgx.Tx, pay Payment, r *s
 	if err := warnOfRefund(ctx, tx, r); err != nil {
 		return err
 	}
+	if err := warnIfRepeated(ctx, tx, pay, r); err != nil {
+		return err
+	}
 	if err := recordFailedDuplicate(ctx, tx, pay, r); err != nil {
 		return err
 	}

@@ -261,7 +261,7 @@ func warnIfSettled(ctx context.Context, tx pgx.Tx, intent string) error {
 		return nil
 	}
 	return alerts.Raise(ctx, tx, alerts.Alert{
-		Code: "settled_payment_changed", TTL: 100 * 365 * 24 * time.Hour, // until it is dismissed
+		Code: "settled_payment_changed", TTL: alerts.UntilDismissed,
 		Message: "The refunds or disputes of " + intent + " changed after it was settled. " +
 			"Check that the customer was repaid exactly once. Settlements marks each such payment.",
 	})

@@ -3,6 +3,7 @@ package actions
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"once"
 	"once/onceadmin"
@@ -30,7 +31,8 @@ var retry = definition{
 		a := t.nextAttempt("Runs the operation again, with the same idempotency key.")
 		if t.commands.Retry.NeedsConsent {
 			a.Description = "Sends the request again, on your word that it is safe."
-			a.Warning = "If an earlier request also takes effect, this one is a duplicate. " + t.whatToCheck()
+			a.Warning = strings.TrimSpace(
+				a.Warning + " If an earlier request also takes effect, this one is a duplicate. " + t.whatToCheck())
 		}
 		if effects.KindNamed(t.Kind).Provider == effects.Mail {
 			a.Description = t.nextAttempt("Tries again to send this same email, to finish this operation.").Description
@@ -156,7 +158,12 @@ func (t target) nextAttempt(description string) Action {
 	case t.isMessage() && t.mayHaveHappened():
 		description += " Over SMTP, the recipient may receive a duplicate with the same Message-ID."
 	}
-	return Action{Description: description, Amount: t.amount}
+	a := Action{Description: description, Amount: t.amount}
+	if t.refundedInStripe.Amount > 0 {
+		a.Warning = fmt.Sprintf("Since this refund was requested, %s of its payment has been refunded in Stripe. "+
+			"If that replaces this refund, abandon it, or the customer is refunded twice.", t.refundedInStripe)
+	}
+	return a
 }
 
 // whatToCheck tells an operator what to do before giving consent.

@@ -27,7 +27,8 @@ type target struct {
 	commands onceadmin.Availability
 	amount   money.Money // what the operation itself moves
 
-	paymentVersion string // see payments.OperationVersion
+	paymentVersion   string      // see payments.OperationVersion
+	refundedInStripe money.Money // since this refund was requested
 
 	charge           payments.Charge   // unless it has succeeded
 	payment          payments.Payment  // made by a successful charge
@@ -93,6 +94,8 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 	switch {
 	case op.Kind == payments.EventKind:
 		err = t.loadOrphan(ctx, db)
+	case op.Kind == payments.RefundKind:
+		t.refundedInStripe, err = payments.RefundedInStripeSince(ctx, db, op.Key)
 	case op.Kind == payments.ChargeKind && op.Succeeded():
 		err = t.loadPayment(ctx, db)
 	case op.Kind == payments.ChargeKind:

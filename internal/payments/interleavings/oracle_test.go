@@ -208,14 +208,21 @@ func (w *world) checkOrphan(pi intent, open []payments.OrphanPayment, settled bo
 		"the orphan is out of date: held %s, uncaptured %t, disputed %t", o.Held, o.Uncaptured, o.Disputed)
 }
 
-// checkAlerts allows only the warning that a settled payment has changed. The change may precede the settlement, if
-// the shop had not heard of it yet.
+// checkAlerts allows only two warnings. One is that a settled payment has changed. The change may precede the
+// settlement, if the shop had not heard of it yet. The other is that a partial refund made in Stripe may repeat one of
+// the shop's. A whole case can fit in the second to which Stripe dates a refund, so their order is not checked.
 func (w *world) checkAlerts() {
 	active, err := alerts.Active(w.T.Context(), w.Pool)
 	require.NoError(w.T, err)
 	for _, a := range active {
 		changed := w.settled.ID != "" && !slices.Contains(w.intents(), w.initial)
-		w.require(a.Code == "settled_payment_changed" && changed, "alert %s is false", a.Code)
+		both := w.Count(`
+			SELECT count(*)
+			FROM refunds theirs
+			JOIN refunds ours USING (payment_id)
+			WHERE theirs.order_id = $1 AND theirs.op_key IS NULL AND ours.op_key IS NOT NULL`, a.OrderID()) > 0
+		w.require(a.Code == "settled_payment_changed" && changed || a.Condition() == "refund_possibly_repeated" && both,
+			"alert %s is false", a.Code)
 	}
 }
 

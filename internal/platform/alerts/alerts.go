@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -14,9 +16,13 @@ import (
 	"shop/internal/platform/postgres"
 )
 
+// UntilDismissed is the TTL of an alert that only an operator can end.
+const UntilDismissed = 100 * 365 * 24 * time.Hour
+
 // Alert is one occurrence of a condition.
 type Alert struct {
-	Code     string        // snake_case name of the condition, from a fixed set: each code has one row
+	Code     string        // snake_case name of the condition, from a fixed set
+	OrderID  int64         // optional; each code has one row, or one for each order
 	Message  string        // what happened and what to do; must not contain secrets
 	TTL      time.Duration // how long the alert lasts after this occurrence; default one hour
 	MinCount int           // occurrences, each within TTL of the last, before the alert is active; default 1
@@ -24,16 +30,32 @@ type Alert struct {
 
 // Record is an active alert.
 type Record struct {
-	Code        string    `json:"code"`
+	Code        string    `json:"code"`    // Alert.Code, followed by a colon and Alert.OrderID if that was set
 	Message     string    `json:"message"` // of the latest occurrence
 	Count       int64     `json:"count"`   // a lower bound; see Raise
 	FirstSeenAt time.Time `json:"first_seen_at"`
 	LastSeenAt  time.Time `json:"last_seen_at"`
 }
 
+// Condition returns the Alert.Code with which r was raised.
+func (r Record) Condition() string {
+	code, _, _ := strings.Cut(r.Code, ":")
+	return code
+}
+
+// OrderID returns the Alert.OrderID with which r was raised.
+func (r Record) OrderID() int64 {
+	_, order, _ := strings.Cut(r.Code, ":")
+	id, _ := strconv.ParseInt(order, 10, 64)
+	return id
+}
+
 // Raise records an occurrence. Once the alert is active, an occurrence that coincides with another is dropped, so
 // that a flood cannot fill the pool with connections waiting for one row.
 func Raise(ctx context.Context, db postgres.DB, a Alert) error {
+	if a.OrderID != 0 {
+		a.Code = fmt.Sprintf("%s:%d", a.Code, a.OrderID)
+	}
 	_, err := db.Exec(ctx, `
 		INSERT INTO alerts AS a (code, message, min_count, expires_at)
 		SELECT $1, left($2, 1000), $3, clock_timestamp() + $4::interval

@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
+	"shop/internal/orders"
+	"shop/internal/payments/paymentstest"
 	"shop/internal/platform/alerts"
 )
 
@@ -28,4 +30,30 @@ func TestAlert_IsDismissedUntilItRecurs(t *testing.T) {
 
 	require.NoError(t, alerts.Raise(t.Context(), f.Pool, alert))
 	require.Equal(t, 1, ada.get("/admin").count(button))
+}
+
+func TestRepeatedRefund_IsReportedForEachOrderAndOnTheRetryForm(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada := f.newUser("ada", auth.Operator)
+	first, second := f.Paid(), f.Paid()
+	for _, order := range []orders.Order{first, second} {
+		f.RefundInStripe(f.IntentID(order), 300) // the requester knew of this one
+		f.Notify("refund.created", f.IntentID(order))
+		key := f.RequestRefund(order, "rfd_"+order.SubjectID(), 1000)
+		f.Fault("permission_denied", paymentstest.CreateRefund, 1)
+		f.Run(key)
+		retry := "/admin/operations/" + string(key) + "/actions/retry"
+		require.NotContains(t, ada.get(retry).want(200).Text(), "refunded in Stripe")
+
+		f.RefundInStripe(f.IntentID(order), 900)
+		f.Notify("refund.created", f.IntentID(order))
+		ada.get(retry).want(200, "$9.00 of its payment has been refunded in Stripe")
+	}
+
+	warning := func(o orders.Order) string { return "Order " + o.SubjectID() + " was refunded $9.00 in Stripe" }
+	page := ada.get("/admin").want(200, warning(first), warning(second))
+	task := page.Find(".tasks li:has(a[href='/admin/orders/" + first.SubjectID() + "'])")
+	ada.post(task.Find("form").AttrOr("action", ""), nil).want(303)
+	require.NotContains(t, ada.get("/admin").want(200, warning(second)).Text(), warning(first))
 }

@@ -39,10 +39,14 @@ func (o overviewData) tasks() (tasks []views.Task) {
 		tasks = append(tasks, o.operationTask(g))
 	}
 	for _, r := range o.raised {
-		tasks = append(tasks, views.Task{
-			Title: ui.Label(r.Code), Since: r.FirstSeenAt, DismissURL: "/admin/alerts/" + url.PathEscape(r.Code),
+		task := views.Task{
+			Title: ui.Label(r.Condition()), Since: r.FirstSeenAt, DismissURL: "/admin/alerts/" + url.PathEscape(r.Code),
 			Advice: brief(r.Message) + " Last seen " + formatDuration(o.now.Sub(r.LastSeenAt)) + " ago.",
-		})
+		}
+		if order := r.OrderID(); order != 0 {
+			task.Title, task.URL = fmt.Sprintf("%s: order %d", task.Title, order), orderURL(order)
+		}
+		tasks = append(tasks, task)
 	}
 	return append(tasks, o.countedTasks()...)
 }
@@ -146,6 +150,9 @@ func stuckAdvice(kind string, reason once.Reason) string {
 	case once.ReasonTransactionEnded:
 		return "Check whether the request's changes were saved, then abandon it."
 	case payments.ReasonPermissionDenied:
+		if kind == payments.RefundKind {
+			return "Grant that permission in Stripe, then retry. To refund in Stripe instead, abandon it first."
+		}
 		return "Grant that permission in Stripe, then retry."
 	case payments.ReasonNotPaid:
 		return "Hold the parcel. Ship the order again if it is still authorized, once its owed refund is settled " +
