@@ -12,6 +12,7 @@ import (
 	sdk "github.com/stripe/stripe-go/v76"
 
 	"once/oncestripe"
+	"shop/internal/outbox"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/postgres"
 )
@@ -80,6 +81,18 @@ func (o OrphanPayment) Advice() string {
 func causedByDispute(code string) bool {
 	return slices.Contains(
 		[]string{"charge_disputed", "refund_disputed_payment", "charge_for_pending_refund_disputed"}, code)
+}
+
+// syncAfterFailure returns the topic of the sync to request if a FailureCode suggests a dispute or another refund that
+// we may not have recorded, and otherwise "". Until that is recorded, the amount listed as owed is wrong.
+func syncAfterFailure(code string) outbox.Topic {
+	switch {
+	case causedByDispute(code):
+		return TopicSyncDispute
+	case code == "charge_already_refunded", code == "invalid_amount", code == "earlier_refund_failed":
+		return TopicSyncIntent
+	}
+	return ""
 }
 
 // refundAdvice tells an operator, in full sentences, how to pay a customer whose refund has the given FailureCode.

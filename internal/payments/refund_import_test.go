@@ -167,3 +167,27 @@ func TestSyncIntent_ImportsARefundThatNamesARequestForAnotherPayment(t *testing.
 	require.Equal(t, "pay_tip", recordedRefund(f, id).Payment)
 	require.Len(t, f.Reviews(), 1)
 }
+
+// No event is delivered, as without webhooks.
+func TestRefund_SyncsAfterARefusalThatSuggestsAnUnrecordedRefund(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	for code, inStripe := range map[string]int64{
+		"charge_already_refunded": 3600, "invalid_amount": 2000, "earlier_refund_failed": 500,
+	} {
+		order, charge := f.Place("pm_card_refundFail") // its refunds succeed until the clock moves
+		f.Succeed(charge)
+		remote := f.RefundInStripe(f.IntentID(order), inStripe)
+		if code == "earlier_refund_failed" {
+			f.SetRefundStatus(remote, "failed", "expired_or_canceled_card")
+		}
+		f.Run(f.RequestRefund(order, "rfd_"+code, 2000))
+		require.Equal(t, code, recordedRefund(f, "rfd_"+code).FailureCode)
+		f.RunSyncs()
+		require.Equal(t, inStripe, recordedRefund(f, remote).Amount.Amount)
+		if inStripe == 3600 {
+			payment := recordedRefund(f, remote).PaymentID
+			require.Zero(t, f.Count(`SELECT count(*) FROM debts WHERE payment_id = $1`, payment))
+		}
+	}
+}

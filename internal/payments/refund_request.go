@@ -276,9 +276,8 @@ func finalizeRefund(
 		return err
 	}
 	if refund.State == StateFailed {
-		if causedByDispute(refund.FailureCode) { // until the dispute is recorded, the refund is wrongly listed as owed
-			err := publish(ctx, tx, TopicSyncDispute, orderID, SyncRequest{PaymentIntent: refund.PaymentIntent})
-			if err != nil {
+		if topic := syncAfterFailure(refund.FailureCode); topic != "" {
+			if err := publish(ctx, tx, topic, orderID, SyncRequest{PaymentIntent: refund.PaymentIntent}); err != nil {
 				return err
 			}
 		}
