@@ -17,7 +17,7 @@ func TestOrderPage_AfterFailedRefund(t *testing.T) {
 	f := paymentstest.New(t)
 	v := newSiteOn(t, f.Pool).visitor()
 	const (
-		owed     = `Refund failed.*we owe you \$10\.00`
+		owed     = `Refund failed.*If you still expect a refund`
 		replaced = `Payment received.*your other refunds`
 		notOwed  = `Payment received.*If you still expect a refund`
 		disputed = `Payment received.*disputed with your bank`
@@ -25,15 +25,16 @@ func TestOrderPage_AfterFailedRefund(t *testing.T) {
 
 	// Each refund is $10 of a $36 payment.
 	for i, tt := range []struct{ story, status, summary string }{
-		{"refund failed", owed, "Refund Failed$10.00 Owed to you$10.00"},
+		{"refund failed", owed, "Refund Failed$10.00"},
 		{"refund failed request", replaced, "Refund Failed$10.00 Refund Pending−$10.00"},
 		{"refund failed refund", replaced, "Refund Failed$10.00 Refunded−$10.00"},
 		{"refund failed repay", replaced, "Refund Failed$10.00 Repaid another way−$10.00"},
 		{"refund failed waive", notOwed, "Refund Failed$10.00"},
 		{"refund failed needs_response", disputed, "Refund Failed$10.00"},
-		{"refund failed needs_response won", owed, "Refund Failed$10.00 Owed to you$10.00"},
+		{"refund failed needs_response won", owed, "Refund Failed$10.00"},
 		{"refund canceled", notOwed, "Refund Canceled$10.00"},
 		{"refund canceled warning_needs_response", notOwed, "Refund Canceled$10.00"},
+		{"refused", `Payment received.*Your receipt`, "Refunded−$30.00"}, // $6 is listed as owed
 		{"abandon", `Payment received.*Your receipt`, ""},
 	} {
 		order := f.Paid()
@@ -46,6 +47,10 @@ func TestOrderPage_AfterFailedRefund(t *testing.T) {
 				f.RequestRefund(order, id, 1000)
 			case "refund":
 				refund = f.Succeed(f.RequestRefund(order, id, 1000)).ProviderRef
+			case "refused":
+				f.RefundInStripe(intent, 3000)
+				f.Run(f.RequestRefund(order, id, 1000))
+				f.RunSyncs()
 			case "abandon":
 				f.Abandon(f.RequestRefund(order, id, 1000))
 			case "failed", "canceled":

@@ -154,14 +154,14 @@ type RefundFailedView struct {
 }
 
 // RefundFailed returns the correction of a refund's receipt, for a refund that has failed or was canceled. The email
-// names no cause and promises no money: what is owed can change before the email is read, so the order page shows it.
+// names no cause and promises no money, because what is owed is only an estimate.
 func RefundFailed(v RefundFailedView) Message {
 	return Message{
 		Subject: v.subject("refund not completed", v.Amount),
 		order:   v.Order,
 		heading: "Refund not completed",
 		body: fmt.Sprintf("A refund for order %s was not completed. Please disregard the receipt for that refund. "+
-			"Your order page shows what has been refunded and any amount that we owe you.", v.Number),
+			"Your order page shows what has been refunded. If you expect more, contact us.", v.Number),
 		total: row{"Not refunded", v.Amount.Format()},
 	}
 }

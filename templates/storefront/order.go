@@ -54,8 +54,8 @@ type OrderView struct {
 	RefundPending     money.Money
 	FullyRefunded     bool
 	FailedRefunds     []FailedRefund
-	Owed              money.Money // to the customer, because a refund was refused or has failed
-	ChargedBack       bool        // a payment with a failed refund has an open or lost chargeback
+	RefundOutstanding bool // one of FailedRefunds has not been made up for, as far as the shop knows
+	ChargedBack       bool // a payment with a failed refund has an open or lost chargeback
 
 	Step          OrderStep
 	Message       string // overrides the step's default text
@@ -177,7 +177,7 @@ func (v OrderView) heading() string {
 	if v.FullyRefunded {
 		return "Order refunded"
 	}
-	if v.Owed.Amount > 0 {
+	if v.RefundOutstanding {
 		return "Refund failed"
 	}
 	if v.ShippedAt != nil {
@@ -210,12 +210,10 @@ func (v OrderView) text() string {
 	return stepTexts[v.Step].text
 }
 
-// failedRefundText returns "" unless a refund has failed. It never says that nothing is owed, because Owed can be
-// understated.
+// failedRefundText returns "" unless a refund has failed. It never says what is owed, or that nothing is, because
+// the shop's figure is only an estimate.
 func (v OrderView) failedRefundText() string {
 	switch {
-	case v.Owed.Amount > 0:
-		return "A refund was not completed, and we owe you " + v.Owed.Format() + ". We will contact you about it."
 	case len(v.FailedRefunds) == 0:
 		return ""
 	case v.ChargedBack:
@@ -227,7 +225,7 @@ func (v OrderView) failedRefundText() string {
 }
 
 func (v OrderView) tone() ui.NoticeKind {
-	if v.Owed.Amount > 0 {
+	if v.RefundOutstanding {
 		return ui.NoticeWarn
 	}
 	return stepTexts[v.Step].tone

@@ -141,7 +141,8 @@ func orderStories(card storefront.CardView) (stories []Story) {
 	repaid := refunded
 	repaid.Refunded, repaid.Repaid = usd(sampleTotal.Amount-2000), usd(2000)
 	owed, canceled := sampleOrder(storefront.StepReceiptSent, card), sampleOrder(storefront.StepReceiptSent, card)
-	owed.FailedRefunds, owed.Refunded, owed.Owed = []storefront.FailedRefund{{Amount: usd(4800)}}, usd(800), usd(4000)
+	owed.FailedRefunds = []storefront.FailedRefund{{Amount: usd(4800)}}
+	owed.Refunded, owed.RefundOutstanding = usd(800), true
 	canceled.FailedRefunds = []storefront.FailedRefund{{Amount: sampleTotal, Canceled: true}}
 	closed := sampleOrder(storefront.StepDeclined, card)
 	closed.Name, closed.Email, closed.FailureReason, closed.RetryURL = hostileText, hostileText, hostileText, ""

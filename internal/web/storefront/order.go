@@ -328,7 +328,7 @@ func (s *storefront) addChargesAndRefunds(ctx context.Context, v *views.OrderVie
 
 const maxFailedRefunds = 20 // on an order's page
 
-// addFailedRefunds adds a paid order's failed refunds and its debt to v. It runs no query if no refund has failed.
+// addFailedRefunds adds a paid order's failed refunds to v. It runs no query if no refund has failed.
 func (s *storefront) addFailedRefunds(
 	ctx context.Context, v *views.OrderView, order orders.Order, charges []payments.Charge,
 ) error {
@@ -350,10 +350,9 @@ func (s *storefront) addFailedRefunds(
 		return c.RefundFailed && slices.ContainsFunc(c.Disputes, payments.Dispute.HasTakenFunds)
 	})
 
-	debts, err := payments.Debts(ctx, s.Pool, payments.ExceptionFilter{OrderID: order.ID, Limit: len(charges)})
-	v.Owed.Currency = order.Total.Currency
-	for _, debt := range debts {
-		v.Owed.Amount += debt.Amount.Amount
-	}
+	// A debt is an estimate for operators. It only decides whether the page leads with a failure that it lists anyway.
+	debts, err := payments.Debts(ctx, s.Pool, payments.ExceptionFilter{OrderID: order.ID, Limit: 1})
+	v.RefundOutstanding = len(debts) > 0 &&
+		slices.ContainsFunc(v.FailedRefunds, func(r views.FailedRefund) bool { return !r.Canceled })
 	return err
 }
