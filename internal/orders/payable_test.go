@@ -1,11 +1,12 @@
 package orders_test
 
 import (
-	"sync"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 )
 
@@ -72,15 +73,22 @@ func TestCheckPayable(t *testing.T) {
 	}
 }
 
-func TestReopen_PaysOneOfSeveralIdenticalOrders(t *testing.T) {
+func TestReopen_PaysOneOfTwoIdenticalOrders(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
-	ids := []int64{f.declined(), f.declined(), f.declined(), f.declined()}
-	f.exec(`UPDATE orders SET cart = (id % 2)::text`)
-	var wg sync.WaitGroup
-	for _, id := range ids {
-		wg.Go(func() { _ = f.reopen(id) })
+	for name, change := range map[string]string{
+		"same email address": `UPDATE orders SET email = upper(email) WHERE id = 1002`,
+		"same browser":       `UPDATE orders SET cart = 'ada', email = id || email`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			first, second := f.declined(), f.declined()
+			f.exec(change)
+			errs := dbtest.Overlap(t, f.pool,
+				func(tx pgx.Tx) error { _, err := f.Reopen(t.Context(), tx, first); return err },
+				func() error { return f.reopen(second) })
+			require.ErrorContains(t, errs[0], "in another order")
+			require.Equal(t, "1", f.text(`SELECT count(*)::text FROM orders WHERE state = 'placed'`))
+		})
 	}
-	wg.Wait()
-	require.Equal(t, "1", f.text(`SELECT count(*)::text FROM orders WHERE state = 'placed'`))
 }
