@@ -2,17 +2,14 @@ package orders_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 
+	"shop/internal/dev/testutil/dbtest"
 	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 )
@@ -141,17 +138,17 @@ func TestImportProducts_KeepsSoldUnitsSold(t *testing.T) {
 func TestImportProducts_SerializesConcurrentImports(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	var wg sync.WaitGroup
-	var created atomic.Int64
-	for _, rows := range slices.Repeat([]string{"a,A,1,5\nB,B,1,5", "B,B,1,5\na,A,1,5"}, 3) {
-		wg.Go(func() {
-			result, err := f.tryImport("sku,name,price,stock\n" + rows)
-			assert.NoError(t, err)
-			created.Add(int64(result.Created))
-		})
-	}
-	wg.Wait()
-	require.EqualValues(t, 2, created.Load())
+	const file = "sku,name,price,stock\na,A,1,5"
+	var second orders.ImportResult
+	errs := dbtest.Overlap(t, f.pool, func(tx pgx.Tx) error {
+		_, err := orders.ImportProducts(t.Context(), tx, orders.ImportParams{CSV: []byte(file), Currency: "usd"})
+		return err
+	}, func() (err error) {
+		second, err = f.tryImport(file)
+		return err
+	})
+	require.NoError(t, errs[0])
+	require.Equal(t, orders.ImportResult{Unchanged: 1}, second)
 }
 
 func TestPlace_RejectsInactiveProduct(t *testing.T) {
