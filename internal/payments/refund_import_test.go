@@ -54,7 +54,8 @@ func (h *statementHook) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, _ pgx.Tr
 }
 
 // afterNextStatement calls fn after the service's next SQL statement that matches a pattern, ignoring case.
-func afterNextStatement(f *pt.Fixture, pattern string, fn func()) {
+// It returns the service's new pool.
+func afterNextStatement(f *pt.Fixture, pattern string, fn func()) *pgxpool.Pool {
 	hook, config := &statementHook{pattern: regexp.MustCompile("(?i)" + pattern), fn: fn}, f.Pool.Config()
 	config.ConnConfig.Tracer = hook
 	pool, err := pgxpool.NewWithConfig(f.T.Context(), config)
@@ -66,6 +67,7 @@ func afterNextStatement(f *pt.Fixture, pattern string, fn func()) {
 	*f.Service = *payments.NewService(payments.Config{
 		Pool: pool, Ops: f.Ops, Orders: f.Orders, Gateway: f.Gateway, Log: f.Log,
 	})
+	return pool
 }
 
 func TestSyncIntent_ImportsARefundWithCopiedMetadata(t *testing.T) {
