@@ -228,9 +228,9 @@ func (r localRun) try(ctx context.Context, tx pgx.Tx, write txWrite) (txAttempt,
 // perform returns the status txRefused together with an error. The error rolls back the effect's changes, and
 // localRun.run then stores the outcome in a new transaction.
 func (r localRun) perform(ctx context.Context, tx pgx.Tx, op Operation, effect localEffect) (txAttempt, error) {
-	lent := &watchedTx{Tx: tx}
+	lent := &store.WatchedTx{Tx: tx}
 	done, err := effect(ctx, store.ManagedTx{Tx: lent}, op)
-	if lent.endedBySQL() {
+	if lent.EndedBySQL() {
 		return txAttempt{}, r.insertStuck(context.WithoutCancel(ctx), tx, op)
 	}
 	if err != nil {
@@ -239,7 +239,7 @@ func (r localRun) perform(ctx context.Context, tx pgx.Tx, op Operation, effect l
 	if !done.Succeeded() {
 		return txAttempt{txRefused, done}, errors.New(done.Error)
 	}
-	if lent.rolledBack {
+	if lent.RolledBack {
 		return txAttempt{}, fmt.Errorf("completing %s %s: the function called Rollback but reported success",
 			op.Kind, op.Key)
 	}

@@ -25,3 +25,25 @@ func (ManagedTx) Commit(ctx context.Context) error {
 
 // ForeignTx is a transaction of another driver. It has only the methods of DB, so a queue cannot insert jobs in it.
 type ForeignTx struct{ pgx.Tx }
+
+// WatchedTx records whether Rollback was called. Rollback returns the connection to the pool, so EndedBySQL must not
+// inspect the connection afterward.
+type WatchedTx struct {
+	pgx.Tx
+	RolledBack bool
+}
+
+// Rollback rolls the transaction back.
+func (tx *WatchedTx) Rollback(ctx context.Context) error {
+	tx.RolledBack = true
+	return tx.Tx.Rollback(ctx)
+}
+
+// EndedBySQL reports whether a COMMIT or ROLLBACK statement has ended the transaction.
+func (tx *WatchedTx) EndedBySQL() bool { return !tx.RolledBack && HasEnded(tx) }
+
+// HasEnded reports whether tx's connection is outside any transaction. tx must still hold its connection.
+func HasEnded(tx pgx.Tx) bool {
+	const idle = 'I'
+	return tx.Conn().PgConn().TxStatus() == idle
+}
