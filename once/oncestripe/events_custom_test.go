@@ -77,11 +77,14 @@ func TestCustomRoute_RollsBackAndRetriesOnlyTheFailedEvents(t *testing.T) {
 			err = tx.Commit(ctx)
 		case session == "rollback":
 			err = tx.Rollback(ctx)
+		case session == "COMMIT":
+			_, _ = tx.Exec(ctx, `COMMIT`)
 		}
 		return err
 	}))
 	sessions := []string{
-		"first", "error", "stuck", "panic", "failed statement", "ignored error", "commit", "rollback", "last",
+		"first", "error", "stuck", "panic", "failed statement", "ignored error", "commit", "rollback", "COMMIT",
+		"last",
 	}
 	for _, id := range sessions {
 		s.pay(completed, id)
@@ -92,8 +95,37 @@ func TestCustomRoute_RollsBackAndRetriesOnlyTheFailedEvents(t *testing.T) {
 	require.ElementsMatch(t, []string{"first", "last"}, s.granted())
 
 	fixed = true
-	for _, stuck := range s.requireAlerts(ReasonUnroutedEvent, ReasonUnroutedEvent) {
+	for _, stuck := range s.requireAlerts(ReasonUnroutedEvent, ReasonUnroutedEvent, ReasonUnroutedEvent) {
 		s.retry(stuck)
 	}
 	require.ElementsMatch(t, sessions, s.granted())
+}
+
+// The first fetch stops right after the statement, as a crash would.
+func TestCustomRoute_LosesNoEventIfItEndsTheTransactionUnrecognized(t *testing.T) {
+	for _, sql := range []string{`/* unusual */ COMMIT`, `SELECT 1; ROLLBACK`} {
+		t.Run(sql, func(t *testing.T) {
+			s := newSeller(t)
+			fixed := false
+			s.startWith(s.customRoute(func(ctx context.Context, tx pgx.Tx, session string) (err error) {
+				if session == "ends" && !fixed {
+					_, err = tx.Exec(ctx, sql)
+				}
+				return err
+			}))
+			sessions := []string{"first", "ends", "last"}
+			for _, id := range sessions {
+				s.pay(completed, id)
+			}
+			s.Advance(time.Hour) // so that the batch takes the cursor past these events
+			s.sim.Advance(time.Hour)
+			require.ErrorContains(t, s.events.Fetch(t.Context()), "COMMIT or ROLLBACK")
+			s.fetch()
+			require.Subset(t, s.granted(), []string{"first", "last"})
+
+			fixed = true
+			s.retry(s.requireAlerts(ReasonUnroutedEvent)[0])
+			require.ElementsMatch(t, sessions, s.granted())
+		})
+	}
 }

@@ -194,8 +194,10 @@ func (f fetchRun) route(ctx context.Context, events []event, until int64) error 
 func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error {
 	to := time.Unix(min(until, f.limit), 0).UTC()
 	err := f.inTx(ctx, func(tx pgx.Tx) error {
-		for _, c := range f.cursors {
-			if err := f.advance(ctx, tx, c, to); err != nil {
+		// Lock the cursors now, but move them last. If a custom route commits tx in a way that runCustom does not
+		// recognize, they are then still before the batch.
+		if len(batch) > 0 {
+			if err := f.advanceAll(ctx, tx, time.Time{}); err != nil {
 				return err
 			}
 		}
@@ -211,7 +213,7 @@ func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error 
 				}
 			}
 		}
-		return nil
+		return f.advanceAll(ctx, tx, to)
 	})
 	for i, c := range f.cursors {
 		if err == nil && to.After(c.readTo) {
@@ -219,6 +221,16 @@ func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error 
 		}
 	}
 	return err
+}
+
+// advanceAll locks the fetch's cursors, and moves those that are before the given time to it.
+func (f fetchRun) advanceAll(ctx context.Context, tx pgx.Tx, to time.Time) error {
+	for _, c := range f.cursors {
+		if err := f.advance(ctx, tx, c, to); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // purge deletes the finished records whose events Stripe can no longer send or list.

@@ -163,6 +163,10 @@ func (ev *Events) recordEvent(ctx context.Context, tx pgx.Tx, r Route, e event, 
 	}
 	stuck, isStuck := errors.AsType[*once.StuckError](err)
 	switch {
+	case isStuck && store.HasEnded(tx):
+		// A custom route has ended tx, and may have rolled back the work of earlier events. The error keeps a fetch
+		// from advancing past them. This record commits by itself, so that the next fetch skips e.
+		return errors.Join(ev.insert(ctx, tx, rec, runAt, stuck), store.ErrTxEnded)
 	case isStuck:
 		return ev.insert(ctx, tx, rec, runAt, stuck)
 	case err != nil && r.custom != nil: // the custom route has failed, so enqueue a record whose run tries it again
@@ -201,9 +205,11 @@ func runCustom(ctx context.Context, tx pgx.Tx, r Route, e event, rec record) err
 				err = once.MarkStuck(fmt.Errorf("the route panicked: %v", cause))
 			}
 		}()
-		return r.custom(ctx, store.ManagedTx{Tx: tx}, e.JSON)
+		handle := func(tx pgx.Tx) error { return r.custom(ctx, store.ManagedTx{Tx: tx}, e.JSON) }
+		return store.RunChange(tx, handle, func() {})
 	})
-	if errors.As(err, new(*once.StuckError)) {
+	triedToEnd := errors.Is(err, store.ErrEndRefused) || errors.Is(err, store.ErrTxEnded)
+	if triedToEnd || errors.As(err, new(*once.StuckError)) {
 		return rec.unrouted(err)
 	}
 	return err

@@ -106,7 +106,8 @@ func decoding[T any](fn func(T) (work, error)) func(json.RawMessage) (work, erro
 // tx is a savepoint, which the library rolls back if handle fails. A fetch saves its progress in the same transaction,
 // so an event whose work a restore has erased is fetched again. The function should be quick and must not use the pool:
 // simultaneous events could hold every connection while each waits for another. Its locks last until the
-// fetch commits, after about 100 events. A panic counts as once.MarkStuck.
+// fetch commits, after about 100 events. A panic counts as once.MarkStuck, and so does COMMIT or ROLLBACK as SQL, which
+// is refused as in once.Op.OnCommit.
 func (Requests) Route(
 	name string, since time.Time, handle func(ctx context.Context, tx pgx.Tx, event []byte) error, types ...string,
 ) Route {
