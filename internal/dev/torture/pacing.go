@@ -43,6 +43,43 @@ func (r *run) waitForOrders(ctx context.Context) bool {
 	return false
 }
 
+// maxBacklog is the number of unfinished charges at which clients stop placing orders. Without a limit, the workers of
+// a slow machine fall behind, and much of their work runs only after the faults have stopped.
+const maxBacklog = 200
+
+// backlogSQL counts the charges that the shop has yet to finish, including those that the relay has not enqueued. It
+// leaves out those that wait for a person.
+const backlogSQL = `
+	SELECT (SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL AND topic = 'order.placed') + count(*)
+	FROM operations
+	WHERE kind = 'charge' AND state <> 'done' AND state <> 'stuck' AND reason IS DISTINCT FROM 'requires_action'`
+
+// watchBacklog keeps r.backlog up to date until ctx is done. While the database is down, it keeps the last value.
+func (r *run) watchBacklog(ctx context.Context) {
+	for sleep(ctx, time.Second) {
+		var n int64
+		if r.pool.QueryRow(ctx, backlogSQL).Scan(&n) == nil {
+			r.backlog.Store(n)
+		}
+	}
+}
+
+// waitForWorkers waits while the backlog is too long. It reports false if ctx is done.
+func (r *run) waitForWorkers(ctx context.Context) bool {
+	for r.backlog.Load() >= maxBacklog && sleep(ctx, 100*time.Millisecond) {
+	}
+	return ctx.Err() == nil
+}
+
+// countUnderFaults records how many charge operations have finished. Call it just before the faults stop.
+func (r *run) countUnderFaults(ctx context.Context) error {
+	return r.pool.QueryRow(ctx, `
+		SELECT count(*) FILTER (WHERE state = 'done'),
+			count(*) + (SELECT count(*) FROM outbox_messages WHERE dispatched_at IS NULL AND topic = 'order.placed')
+		FROM operations
+		WHERE kind = 'charge'`).Scan(&r.underFaults.Finished, &r.underFaults.Requested)
+}
+
 // killsByTenth counts each kill in the tenth of the orders that holds the last order to start before it.
 func killsByTenth(kills []supervisor.Lifetime, orderStarts []time.Time) (counts [10]int) {
 	starts := slices.SortedFunc(slices.Values(orderStarts), time.Time.Compare)

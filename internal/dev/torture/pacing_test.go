@@ -2,6 +2,7 @@ package torture
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -22,6 +23,17 @@ func TestPacing_KillsStayJustAheadOfOrders(t *testing.T) {
 		require.LessOrEqual(t, r.killsAllowed(c.Orders/2), c.Kills*51/100+1)
 	}
 	require.Equal(t, 1000, newRun(Config{Orders: 10_000, Kills: 1000, Duration: time.Minute}).killsAllowed(0))
+}
+
+func TestPacing_OrdersWaitWhileTheBacklogIsLong(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r, start := newRun(Config{}), time.Now()
+		r.backlog.Store(maxBacklog)
+		time.AfterFunc(time.Minute, func() { r.backlog.Add(-1) })
+		require.True(t, r.waitForWorkers(t.Context()))
+		require.InDelta(t, 60, time.Since(start).Seconds(), 1)
+	})
 }
 
 func TestKillsByTenth(t *testing.T) {

@@ -53,6 +53,7 @@ type Report struct {
 	Recovery             Recovery        `json:"recovery"`              // during the workload, including outages
 	RecoveryInIsolation  Recovery        `json:"recovery_in_isolation"` // after three expired leases in a row
 	IsolatedKillRecovery Recovery        `json:"isolated_kill_recovery"`
+	UnderFaults          UnderFaults     `json:"charges_under_faults"`
 	Throughput           float64         `json:"orders_per_second"`
 	Seconds              Seconds         `json:"seconds"`
 	Requests             Requests        `json:"requests"`
@@ -82,6 +83,12 @@ type Orders struct {
 type Charges struct {
 	Made      int `json:"made"`
 	Duplicate int `json:"duplicate"`
+}
+
+// UnderFaults counts the charge operations at the moment when the faults stopped.
+type UnderFaults struct {
+	Requested int `json:"requested"`
+	Finished  int `json:"finished"`
 }
 
 // Refunds counts refund requests and refunds at Stripe.
@@ -196,6 +203,8 @@ func (r *Report) Print(w io.Writer) error {
 		r.Orders.Placed, r.Orders.Paid, r.Orders.Declined, r.Orders.ManualCapture, r.Orders.Unconfirmed)
 	row("processes killed", "%d, then %d one at a time", r.Kills, r.IsolatedKills)
 	row("kills in each tenth of the orders", "%s", strings.Trim(fmt.Sprint(r.KillsByTenth), "[]"))
+	row("charges finished under faults", "%d of %d (%d%%)",
+		r.UnderFaults.Finished, r.UnderFaults.Requested, 100*r.UnderFaults.Finished/max(r.UnderFaults.Requested, 1))
 	row("dashboard actions", "%d", r.Actions)
 	row("requests", "%d retried, %d deliberately duplicated", r.Requests.Retried, r.Requests.Duplicated)
 	row("throughput", "%.1f orders/s", r.Throughput)

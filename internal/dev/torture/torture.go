@@ -78,6 +78,8 @@ type run struct {
 	mail     mailFaults
 	status   atomic.Value // string: the current activity, for the progress output
 
+	backlog           atomic.Int64 // see backlogSQL
+	underFaults       UnderFaults
 	isolatedKillsFrom time.Time // start of phase 3
 }
 
@@ -183,6 +185,7 @@ func (r *run) runPhases(ctx context.Context) (*Report, error) {
 
 	report, err := r.audit(ctx)
 	report.Seconds = Seconds{Placing: seconds(placing), Draining: seconds(draining)}
+	report.UnderFaults = r.underFaults
 	report.Throughput = float64(placed) / placing.Seconds()
 	return report, err
 }
@@ -198,14 +201,17 @@ func (r *run) runWorkload(ctx context.Context) {
 
 	r.merchant.flaky.Store(true)
 	defer background(phase,
-		r.killProcesses, r.refundFromCLI, r.useDashboard,
+		r.killProcesses, r.refundFromCLI, r.useDashboard, r.watchBacklog,
 		func(ctx context.Context) { r.injectFaults(ctx, r.rand(streamFaultsA)) },
 		func(ctx context.Context) { r.injectFaults(ctx, r.rand(streamFaultsB)) },
 		func(ctx context.Context) { r.waitForStall(ctx); endPhase() },
 	)()
 
 	r.inParallel(func() {
-		for n := r.nextNumber(); n <= r.Orders && r.waitForKills(phase, r.killsBefore(n)); n = r.nextNumber() {
+		for n := r.nextNumber(); n <= r.Orders; n = r.nextNumber() {
+			if !r.waitForKills(phase, r.killsBefore(n)) || !r.waitForWorkers(phase) {
+				return
+			}
 			r.history.orderStarts.add(time.Now())
 			p := r.randomPurchase(n)
 			r.history.purchases.add(p)
@@ -213,6 +219,9 @@ func (r *run) runWorkload(ctx context.Context) {
 		}
 	})
 	r.waitForKills(phase, r.Kills)
+	if err := retry(ctx, r.countUnderFaults); err != nil {
+		r.problem("counting the finished charges: %v", err)
+	}
 }
 
 // waitForStall returns when ctx is done or the workload has stopped making progress.
