@@ -135,6 +135,16 @@ func lockShipment(
 	return opstore.Lock(ctx, tx, key)
 }
 
+// LockForShipment takes the locks of an operator's [RequestShipment] for the order of a charge. It enqueues the
+// shipment, so the caller must go on to request that, or roll tx back.
+func LockForShipment(ctx context.Context, tx pgx.Tx, ops *once.Client, charge once.Operation) error {
+	r := ShipmentRequest{OrderID: orderIDOf(charge), Source: opstore.SourceOperator}
+	if _, err := lockShipment(ctx, tx, ops, r); err != nil {
+		return err
+	}
+	return lockOrderPayments(ctx, tx, r.OrderID)
+}
+
 // captureForShipment requests a full capture, unless the order is paid or a capture is in progress.
 func captureForShipment(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, key once.Key, r ShipmentRequest,

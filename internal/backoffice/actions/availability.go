@@ -92,7 +92,7 @@ func (d definition) on(t target) (a Action) {
 	default:
 		a = unavailable("This action does not apply to the operation in its current state.")
 	}
-	a.Name, a.Version = d.name, t.version()
+	a.Name, a.Version = d.name, t.version(d.name)
 	return a
 }
 

@@ -77,7 +77,7 @@ func (s *Service) Perform(ctx context.Context, tx pgx.Tx, r Request) (Result, er
 	if err := r.normalize(auth.Operator); err != nil {
 		return Result{}, err
 	}
-	t, err := lockTarget(ctx, tx, r)
+	t, err := s.lockTarget(ctx, tx, r)
 	if err != nil {
 		return Result{}, err
 	}

@@ -38,6 +38,7 @@ type target struct {
 	debt             payments.Debt     // of payment, if any
 	held             money.Money       // by payment; see payments.Held
 	unshippable      string            // the message of payments.CheckNotRefunded for order, if any
+	hold             string            // why the order's shipment is stuck, if it is
 	settling         string            // the result of pendingSettlement for payment or orphan
 
 	orphan payments.OrphanPayment // the payment that an event is about, if it has no order
@@ -59,7 +60,7 @@ func loadOrphanTarget(ctx context.Context, db postgres.DB, intentID string) (t t
 }
 
 // lockTarget keeps workers and other operators from changing the request's target until tx ends.
-func lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
+func (s *Service) lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
 	if r.Name == ReturnPayment {
 		if err := payments.LockOrphan(ctx, tx, r.PaymentIntent); err != nil {
 			return target{}, err
@@ -70,10 +71,14 @@ func lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target, error) {
 	if errors.Is(err, once.ErrNotFound) {
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
-	// Refunds and settlements change the version without locking the operation. Ship leaves this lock to
-	// payments.RequestShipment, which must lock the shipment first.
-	if err == nil && payments.ChangesPayment(op) && r.Name != Ship {
+	// Captures, refunds and settlements change the version without locking the operation, so lock the payments too.
+	// Ship must lock its shipment before them. That creates the shipment, which must not happen before approval.
+	switch {
+	case err != nil || !payments.ChangesPayment(op):
+	case r.Name != Ship:
 		err = payments.LockPayments(ctx, tx, op)
+	case r.approvedBy != "":
+		err = payments.LockForShipment(ctx, tx, s.config.Ops, op)
 	}
 	if err != nil {
 		return target{}, err
@@ -86,8 +91,8 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 	if err != nil {
 		return target{}, err
 	}
-	// Read the version first. If the payment changes during the other reads, the version is then outdated, not too new.
 	t := newTarget(op, now)
+	// Read the version first. Otherwise a form could pair old amounts with the version of a newer change.
 	if t.paymentVersion, err = payments.OperationVersion(ctx, db, op); err != nil {
 		return target{}, err
 	}
@@ -148,6 +153,13 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 		if t.unshippable, err = conflictMessage(payments.CheckNotRefunded(ctx, db, t.order.ID)); err != nil {
 			return err
 		}
+	}
+	if t.order.Shipment.State == orders.ShipmentFailed {
+		shipment, err := onceadmin.NewQueries(db).Get(ctx, payments.ShipmentKey(t.order.PublicID))
+		if err != nil {
+			return err
+		}
+		t.hold = shipment.Error
 	}
 	disputes, err := payments.DisputesByOrder(ctx, db, t.order.ID)
 	t.disputes = disputes[t.order.ID]

@@ -17,10 +17,14 @@ import (
 const OutdatedMessage = "The payment, order or operation has changed since this request. " +
 	"Reject it, review the change, and submit a new request if one is still needed."
 
-// version returns t's Action.Version. It leaves out claims, errors and due times, which every automatic retry changes.
-func (t target) version() string {
-	if t.orphan.Intent != "" { // an orphan has one version, whether or not it was reached through an event's operation
+// version returns the Action.Version of an action on t. It leaves out claims, errors and due times, which every
+// automatic retry changes.
+func (t target) version(name Name) string {
+	switch {
+	case t.orphan.Intent != "": // an orphan has one version, whether or not it was reached through an event's operation
 		return digest(t.orphan.Version())
+	case name == Ship: // Ship accepts the reasons for a hold, so they must be the ones that the operator saw
+		return digest(t.paymentVersion, t.order.Shipment.State, t.hold)
 	}
 	return digest(t.Outcome, t.beingAbandoned(), t.NeedsConsent, t.paymentVersion)
 }
@@ -44,6 +48,7 @@ func (s *Service) IsOutdated(ctx context.Context, a Approval) (bool, error) {
 		return false, nil
 	}
 	current, err := s.describeRequested(ctx, a)
+	// Consent also ends if it expires, or if the operation runs again. The library decides that.
 	consentRefused := a.Consent != "" && current.Unavailable == "" &&
 		current.verdict.Check(Request{Consent: a.Consent, Actor: auth.Actor{Name: a.RequestedName}}.consent()) != nil
 	return a.Version == "" || a.Version != current.Version || consentRefused, err

@@ -20,7 +20,8 @@ type scene struct {
 	*fixture
 	order    orders.Order
 	intent   string
-	refundID string // Stripe's ID of an earlier refund, if any
+	refundID string   // Stripe's ID of an earlier refund, if any
+	earlier  once.Key // an unfinished refund, if any
 	request  actions.Request
 }
 
@@ -57,6 +58,16 @@ var sceneRequests = map[string]func(*scene) actions.Request{
 	"second refund": func(s *scene) actions.Request {
 		key := s.use(s.Paid())
 		s.refundInStripe(500)
+		return refund(key, 1500)
+	},
+	"refund while shipping": func(s *scene) actions.Request {
+		key := s.use(s.Paid())
+		s.RequestShipment(s.order)
+		return refund(key, 1500)
+	},
+	"refund while one is pending": func(s *scene) actions.Request {
+		key := s.use(s.Paid())
+		s.earlier = s.requestRefund(500)
 		return refund(key, 1500)
 	},
 	"reissue": func(s *scene) actions.Request {
@@ -139,6 +150,8 @@ var sceneChanges = map[string]func(*scene){
 	"an automatic retry": func(s *scene) {
 		s.retryAfter(s.request.Key, "rate_limit", "")
 	},
+	"a need for consent": func(s *scene) { s.set(s.markStuck(s.request.Key), `needs_consent = true`) },
+	"a refund's success": func(s *scene) { s.Succeed(s.earlier) },
 	"its success":        func(s *scene) { s.Succeed(s.request.Key) },
 	"Abandon":            func(s *scene) { s.perform(request(actions.Abandon, s.request.Key)) },
 	"another request":    func(s *scene) { s.submit(refund(s.request.Key, 1100)) },
@@ -156,13 +169,19 @@ func TestApprove_AppliesOnlyToTheStateThatWasRequested(t *testing.T) {
 			},
 			[]string{"a sync", "an abandoned refund", "a refunded tip", "another request", "23 hours"},
 		},
-		"second refund":        {[]string{"a refund's failure"}, []string{"a sync"}},
-		"reissue":              {[]string{"a refund in Stripe"}, []string{"a sync"}},
-		"ship":                 {[]string{"a held shipment", "a requested capture"}, []string{"a sync"}},
-		"capture":              {[]string{"a capture in Stripe"}, []string{"a sync"}},
-		"void":                 {[]string{"a requested shipment"}, nil},
-		"retry a charge":       {[]string{"Abandon", "its success"}, []string{"an automatic retry"}},
-		"retry a refund":       {[]string{"a refund in Stripe", "a shipment"}, []string{"an automatic retry", "a sync"}},
+		"second refund":               {[]string{"a refund's failure"}, []string{"a sync"}},
+		"refund while shipping":       {[]string{"a shipment"}, nil},
+		"refund while one is pending": {nil, []string{"a refund's success"}},
+		"reissue":                     {[]string{"a refund in Stripe"}, []string{"a sync"}},
+		"ship":                        {[]string{"a held shipment", "a requested capture"}, []string{"a sync"}},
+		"capture":                     {[]string{"a capture in Stripe"}, []string{"a sync"}},
+		"void":                        {[]string{"a requested shipment"}, nil},
+		"retry a charge": {
+			[]string{"Abandon", "its success", "a need for consent"}, []string{"an automatic retry"},
+		},
+		"retry a refund": {
+			[]string{"a refund in Stripe", "a shipment"}, []string{"an automatic retry", "a sync"},
+		},
 		"retry a full refund":  {[]string{"a refund in Stripe"}, nil},
 		"return":               {[]string{"a refund in Stripe", "a chargeback"}, []string{"a sync"}},
 		"return if uncaptured": {[]string{"a capture in Stripe"}, nil},
@@ -215,18 +234,38 @@ func TestPerform_DoesNotRequestApprovalFromAnOutdatedForm(t *testing.T) {
 	requireConflict(t, "changed since this form was opened", s.try(form))
 }
 
-func TestApprove_WaitsForAChangeToThePaymentOfARetry(t *testing.T) {
+func TestShip_RefusesAFormThatShowedAnotherHold(t *testing.T) {
 	t.Parallel()
-	s := &scene{fixture: newFixtureWithLimits(t, tenDollars)}
-	pending := s.submit(sceneRequests["retry a refund"](s))
-	approved := make(chan error, 1)
-	s.InTx(func(tx pgx.Tx) error {
-		_, _, err := payments.RequestRefund(t.Context(), tx, s.Ops,
-			payments.RefundRequest{ID: "rfd_1", OrderID: s.order.ID, Amount: 1500, Actor: "api", Reason: "again"})
-		require.NoError(t, err)
-		go func() { approved <- s.step(s.approve, pending.ID, bob) }()
-		s.awaitLockWaiter()
-		return nil
-	})
-	requireConflict(t, "changed since this request", <-approved)
+	s := &scene{fixture: newFixture(t)}
+	form := request(actions.Ship, s.use(s.Paid()))
+	shipment := s.RequestShipment(s.order)
+	s.RefundInStripe(s.intent, 100)
+	require.Equal(t, payments.ReasonPaymentInDoubt, s.Run(shipment).Reason)
+
+	form.Version = s.describe(actions.Ship, form.Key).Version
+	s.set(shipment, `error = 'Radar placed the payment in review.'`) // moves no money
+	requireConflict(t, "changed since this form was opened", s.try(form))
+}
+
+func TestApprove_WaitsForAConcurrentChangeToThePayment(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	for _, name := range []string{"retry a refund", "ship"} {
+		s := &scene{fixture: f}
+		pending := s.submit(sceneRequests[name](s))
+		approved := make(chan error, 1)
+		s.InTx(func(tx pgx.Tx) (err error) {
+			if name == "ship" {
+				_, _, err = payments.RequestCapture(t.Context(), tx, s.Ops,
+					payments.CaptureRequest{ID: "cap_1", OrderID: s.order.ID, Amount: 100, Actor: "api", Reason: "x"})
+			} else {
+				_, _, err = payments.RequestRefund(t.Context(), tx, s.Ops,
+					payments.RefundRequest{ID: "rfd_1", OrderID: s.order.ID, Amount: 100, Actor: "api", Reason: "x"})
+			}
+			go func() { approved <- s.step(s.approve, pending.ID, bob) }()
+			s.awaitLockWaiter()
+			return err
+		})
+		requireConflict(t, "changed since this request", <-approved)
+	}
 }
