@@ -160,8 +160,8 @@ func (t target) nextAttempt(description string) Action {
 	}
 	a := Action{Description: description, Amount: t.amount}
 	if t.refundedInStripe.Amount > 0 {
-		a.Warning = fmt.Sprintf("Since this refund was requested, %s of its payment has been refunded in Stripe. "+
-			"If that replaces this refund, abandon it, or the customer is refunded twice.", t.refundedInStripe)
+		a.Warning = fmt.Sprintf("Since this refund was requested, the shop has learned of %s refunded in Stripe. "+
+			"If that was for the same thing, abandon this operation instead of refunding twice.", t.refundedInStripe)
 	}
 	return a
 }

@@ -51,7 +51,7 @@ func (s *Service) DescribeRetryAll(ctx context.Context, g Group, asOf time.Time,
 		ui.CountOf(len(ops), "operation", "operations"))}
 	if len(ops) < total {
 		a.Warning = fmt.Sprintf("This skips %s. Retry all takes %s at a time, and leaves out any that is queued, "+
-			"running or being abandoned, needs approval or consent, or could duplicate an email.",
+			"running or being abandoned, needs approval or consent, or could duplicate an email or a refund.",
 			ui.CountOf(total-len(ops), "operation", "operations"), ui.Thousands(maxRetryAll))
 	}
 	if err := by.Require(auth.Operator); err != nil {
@@ -123,7 +123,13 @@ func (s *Service) selectRetries(
 			continue
 		}
 		total++
-		if g.AllowsRetryAll() && !op.UpdatedAt.After(asOf) && s.isRoutineRetry(newTarget(op, asOf)) {
+		t := newTarget(op, asOf)
+		if op.Kind == payments.RefundKind {
+			if t.refundedInStripe, err = payments.RefundedInStripeSince(ctx, db, op.Key); err != nil {
+				return nil, 0, err
+			}
+		}
+		if g.AllowsRetryAll() && !op.UpdatedAt.After(asOf) && s.isRoutineRetry(t) {
 			ops = append(ops, op)
 		}
 	}
@@ -136,7 +142,7 @@ func (s *Service) isRoutineRetry(t target) bool {
 	switch {
 	case t.State != once.Stuck && t.State != once.Waiting:
 		return false
-	case t.beingAbandoned(), t.State == once.Stuck && t.NeedsConsent:
+	case t.beingAbandoned(), t.State == once.Stuck && t.NeedsConsent, t.refundedInStripe.Amount > 0:
 		return false
 	case t.State == once.Stuck && t.OutcomeUnknown && effects.KindNamed(t.Kind).Provider == effects.Mail:
 		return false // it may have been delivered, whatever it is stuck for

@@ -120,3 +120,17 @@ func TestDescribeRetryAll_CountsOnlyRoutineOperations(t *testing.T) {
 		}
 	}
 }
+
+func TestRetryAll_SkipsARefundThatMayHaveBeenRepeatedInStripe(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	order := f.Paid()
+	repeated := f.markStuck(f.RequestRefund(order, "rfd_1", 1000))
+	routine := f.markStuck(f.RequestRefund(f.Paid(), "rfd_2", 1000))
+	f.RefundInStripe(f.IntentID(order), 1000)
+	f.sync(f.IntentID(order))
+
+	require.NoError(t, f.retryAll(actions.Group{Kind: payments.RefundKind, Stuck: true}, ada))
+	require.Equal(t, once.Stuck, f.Op(repeated).State)
+	require.Equal(t, once.Pending, f.Op(routine).State)
+}

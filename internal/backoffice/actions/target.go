@@ -44,7 +44,7 @@ type target struct {
 	orphan payments.OrphanPayment // the payment that an event is about, if it has no order
 }
 
-// newTarget builds a target without querying the database, which is sufficient for Retry.
+// newTarget builds a target from an operation alone, without querying the database.
 func newTarget(op once.Operation, now time.Time) target {
 	amount, _ := payments.OperationAmount(op) // an operation with invalid parameters cannot move money
 	return target{

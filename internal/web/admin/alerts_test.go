@@ -48,7 +48,7 @@ func TestRepeatedRefund_IsReportedForEachOrderAndOnTheRetryForm(t *testing.T) {
 
 		f.RefundInStripe(f.IntentID(order), 900)
 		f.Notify("refund.created", f.IntentID(order))
-		ada.get(retry).want(200, "$9.00 of its payment has been refunded in Stripe")
+		ada.get(retry).want(200, "learned of $9.00 refunded in Stripe")
 	}
 
 	warning := func(o orders.Order) string { return "Order " + o.SubjectID() + " was refunded $9.00 in Stripe" }
