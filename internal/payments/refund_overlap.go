@@ -26,8 +26,9 @@ func warnIfRepeated(ctx context.Context, tx pgx.Tx, pay Payment, r *sdk.Refund) 
 	if stripe.Unsuccessful(r) || r.Amount >= pay.Amount.Amount || stripe.OperationOf(r) != "" {
 		return nil
 	}
-	// Stripe dates r in whole seconds. If ours finished within that second, either may have come first. That counts as
-	// an overlap only if ours needed another run. A recovered refund has the times of its recovery, which say nothing.
+	// Stripe dates r in whole seconds, so if our refund finished in the same second, either may have come first. That
+	// counts as an overlap only if ours was retried, because otherwise nobody can have seen it fail. A refund that was
+	// recovered after a restore is left out, because its times are those of the recovery.
 	second := time.Unix(r.Created, 0)
 	ours, found, err := queryRefund(ctx, tx, `
 		r.order_id = $1 AND r.payment_id = $2 AND r.op_key IS NOT NULL AND r.requested_by <> $3 AND r.state <> 'failed'

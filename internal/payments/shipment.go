@@ -227,8 +227,8 @@ func CheckNotRefunded(ctx context.Context, db postgres.DB, orderID int64) error 
 		return apperr.New(apperr.Conflict, "The order cannot ship because a refund failed, and all that is left of "+
 			"its payment is owed to the customer. If they take the goods instead, mark the payment as settled with 0.")
 	}
-	return apperr.New(apperr.Conflict, "The order cannot ship because a full refund awaits approval. "+
-		"Approve or reject that request in the dashboard first.")
+	return apperr.New(apperr.Conflict, "The order cannot ship because a full refund awaits approval, "+
+		"in one request or several. Approve or reject them in the dashboard first.")
 }
 
 func checkUndisputed(ctx context.Context, tx pgx.Tx, orderID int64) error {

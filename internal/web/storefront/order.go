@@ -350,7 +350,7 @@ func (s *storefront) addFailedRefunds(
 		return c.RefundFailed && slices.ContainsFunc(c.Disputes, payments.Dispute.HasTakenFunds)
 	})
 
-	// A debt is an estimate for operators. It only decides whether the page leads with a failure that it lists anyway.
+	// A debt is an estimate for operators. It only chooses the heading, and its amount is never shown.
 	debts, err := payments.Debts(ctx, s.Pool, payments.ExceptionFilter{OrderID: order.ID, Limit: 1})
 	v.RefundOutstanding = len(debts) > 0 &&
 		slices.ContainsFunc(v.FailedRefunds, func(r views.FailedRefund) bool { return !r.Canceled })

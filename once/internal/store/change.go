@@ -12,8 +12,8 @@ import (
 
 // Errors of RunChange.
 var (
-	ErrEndRefused = errors.New("the function tried to send COMMIT or ROLLBACK") // nothing has committed
-	ErrTxEnded    = errors.New("the function sent COMMIT or ROLLBACK")          // some changes may have committed
+	ErrEndRefused = errors.New("the function tried to send COMMIT or ROLLBACK")
+	ErrTxEnded    = errors.New("the function sent COMMIT or ROLLBACK, so check whether its changes were saved")
 )
 
 // endsTx matches the usual ways to write COMMIT and ROLLBACK, so that they can be refused. If a statement ends the
