@@ -20,7 +20,8 @@ import (
 // file reports the overlap and does not prevent it.
 
 // warnIfRepeated raises an alert if r, which is being imported, was made in Stripe while one of our refunds of the
-// payment was unfinished. Ours may have succeeded since. The caller has locked the order's payments.
+// payment was unfinished or awaited approval. Ours may have succeeded since. The caller has locked the order's
+// payments.
 func warnIfRepeated(ctx context.Context, tx pgx.Tx, pay Payment, r *sdk.Refund) error {
 	// A refund of the whole payment leaves no room for ours, and one with our metadata is reviewed as a duplicate.
 	if stripe.Unsuccessful(r) || r.Amount >= pay.Amount.Amount || stripe.OperationOf(r) != "" {
@@ -32,7 +33,11 @@ func warnIfRepeated(ctx context.Context, tx pgx.Tx, pay Payment, r *sdk.Refund) 
 	second := time.Unix(r.Created, 0)
 	ours, found, err := queryRefund(ctx, tx, `
 		r.order_id = $1 AND r.payment_id = $2 AND r.op_key IS NOT NULL AND r.requested_by <> $3 AND r.state <> 'failed'
-			AND r.created_at < $5
+			AND (r.created_at < $5 OR EXISTS (
+				SELECT
+				FROM refund_approvals
+				WHERE op_key = p.op_key AND state = 'approved' AND requested_at < $5 AND decided_at >= $4
+			))
 			AND (r.state = 'requested' OR r.finalized_at >= $5
 				OR r.finalized_at >= $4 AND (SELECT attempts FROM once_operations WHERE op_key = r.op_key) > 1)
 		ORDER BY r.id`, pay.OrderID, pay.ID, actorRecovery, second, second.Add(time.Second))

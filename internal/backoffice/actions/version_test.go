@@ -12,6 +12,7 @@ import (
 	"shop/internal/orders"
 	"shop/internal/payments"
 	"shop/internal/payments/paymentstest"
+	"shop/internal/platform/alerts"
 	"shop/internal/platform/apperr"
 )
 
@@ -268,4 +269,23 @@ func TestApprove_WaitsForAConcurrentChangeToThePayment(t *testing.T) {
 		})
 		requireConflict(t, "changed since this request", <-approved)
 	}
+}
+
+// A version covers only what has been recorded, and without webhooks a refund made in Stripe is recorded late.
+func TestApprove_WarnsLaterOfARefundThatWasNotYetRecorded(t *testing.T) {
+	t.Parallel()
+	s := &scene{fixture: newFixtureWithLimits(t, tenDollars)}
+	pending := s.submit(refund(s.use(s.Paid()), 1500))
+	s.RefundInStripe(s.intent, 1500)
+	s.Advance(5 * time.Minute)
+	require.NoError(t, s.step(s.approve, pending.ID, bob))
+	refunds, err := payments.ListRefunds(t.Context(), s.Pool, payments.ListFilter{Limit: 1})
+	require.NoError(t, err)
+	s.Succeed(refunds[0].OpKey)
+	s.sync(s.intent)
+
+	active, err := alerts.Active(t.Context(), s.Pool)
+	require.NoError(t, err)
+	require.Len(t, active, 1)
+	require.Equal(t, s.order.ID, active[0].OrderID())
 }
