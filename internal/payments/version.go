@@ -21,10 +21,16 @@ import (
 // the order's payments.
 func PaymentVersion(ctx context.Context, db postgres.DB, orderID int64, intent string) (string, error) {
 	// Payment.Refunded would not do. It is capped at the payment's amount, so it can hide a refund made in Stripe.
+	// The failures are counted because a refund that is made and then fails leaves every amount as it was.
 	facts, err := collectRows(ctx, db, fmt.Sprintf("reading the version of order %d", orderID), pgx.RowTo[string], `
 		SELECT row(state, amount, repaid,
 			(SELECT count(*) FROM captures WHERE order_id = p.order_id AND payment_id = p.id AND state <> 'failed'),
-			(SELECT sum(amount) FROM refunds WHERE order_id = p.order_id AND payment_id = p.id AND state <> 'failed'),
+			(
+				SELECT row(sum(amount) FILTER (WHERE state <> 'failed'),
+					count(provider_ref) FILTER (WHERE state = 'failed'))
+				FROM refunds
+				WHERE order_id = p.order_id AND payment_id = p.id
+			),
 			(SELECT sum(taken) FROM chargebacks WHERE order_id = p.order_id AND payment_id = p.id),
 			(SELECT amount FROM debts WHERE payment_id = p.id)
 		)::text
@@ -64,7 +70,7 @@ func ChangesPayment(op once.Operation) bool {
 
 // Version returns the version of an orphan.
 func (o OrphanPayment) Version() string {
-	return fmt.Sprint(o.State, o.Held, o.Contested, o.Uncaptured)
+	return fmt.Sprint(o.State, o.Held, o.Contested, o.Uncaptured, o.FailureCode)
 }
 
 // SettlementVersion returns the version of a settlement and of its payment or orphan.

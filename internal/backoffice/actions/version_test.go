@@ -126,6 +126,11 @@ var sceneChanges = map[string]func(*scene){
 		s.SetRefundStatus(s.refundID, "failed", "unknown")
 		s.sync(s.intent)
 	},
+	"a refund that fails": func(s *scene) {
+		s.refundInStripe(1500)
+		s.SetRefundStatus(s.refundID, "failed", "lost_or_stolen_card")
+		s.sync(s.intent)
+	},
 	"a refunded tip": func(s *scene) {
 		s.perform(refund(s.Succeed(s.RequestCharge(s.order, "pay_"+orders.NewToken(), payments.Tip, 500)).Key, 100))
 	},
@@ -173,7 +178,7 @@ func TestApprove_AppliesOnlyToTheStateThatWasRequested(t *testing.T) {
 		"second refund":               {[]string{"a refund's failure"}, []string{"a sync"}},
 		"refund while shipping":       {[]string{"a shipment"}, nil},
 		"refund while one is pending": {nil, []string{"a refund's success"}},
-		"reissue":                     {[]string{"a refund in Stripe"}, []string{"a sync"}},
+		"reissue":                     {[]string{"a refund in Stripe", "a refund that fails"}, []string{"a sync"}},
 		"ship":                        {[]string{"a held shipment", "a requested capture"}, []string{"a sync"}},
 		"capture":                     {[]string{"a capture in Stripe"}, []string{"a sync"}},
 		"void":                        {[]string{"a requested shipment"}, nil},
@@ -183,8 +188,10 @@ func TestApprove_AppliesOnlyToTheStateThatWasRequested(t *testing.T) {
 		"retry a refund": {
 			[]string{"a refund in Stripe", "a shipment"}, []string{"an automatic retry", "a sync"},
 		},
-		"retry a full refund":  {[]string{"a refund in Stripe"}, nil},
-		"return":               {[]string{"a refund in Stripe", "a chargeback"}, []string{"a sync"}},
+		"retry a full refund": {[]string{"a refund in Stripe"}, nil},
+		"return": {
+			[]string{"a refund in Stripe", "a refund that fails", "a chargeback"}, []string{"a sync"},
+		},
 		"return if uncaptured": {[]string{"a capture in Stripe"}, nil},
 		"return the rest":      {[]string{"a refund's failure"}, nil},
 		"settle":               {[]string{"a refund in Stripe", "a request by 0.5.0"}, []string{"a sync"}},
