@@ -84,6 +84,12 @@ func prepareRequests(s *shop) (send func() []string) {
 	})
 
 	return func() (ids []string) {
+		// The form goes first, because the payment's other refunds would make it outdated.
+		if s.query(`SELECT count(*) FROM refunds WHERE amount = 100`) == "0" {
+			refundInDashboard(http.StatusOK)
+		} else {
+			refundInDashboard(http.StatusConflict) // reconciliation has recovered the refund, and the page says so
+		}
 		for _, r := range requests {
 			ids = append(ids, s.post("r1", r[0], r[1]))
 		}
@@ -93,11 +99,6 @@ func prepareRequests(s *shop) (send func() []string) {
 		s.run("void", authorized[3], "--reason", "out of stock")
 		s.run("charge", paid, "--purpose", "tip", "--amount", "4.00", "--payment-method", "pm_card_visa")
 		s.run("resend", paid, "--reason", "not received")
-		if s.query(`SELECT count(*) FROM refunds WHERE amount = 100`) == "0" {
-			refundInDashboard(http.StatusOK)
-		} else {
-			refundInDashboard(http.StatusConflict) // reconciliation has recovered the refund, and the page says so
-		}
 		checkOut(http.StatusOK)
 		return ids
 	}
