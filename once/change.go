@@ -26,10 +26,7 @@ var (
 func runChange(ctx context.Context, tx pgx.Tx, change func(pgx.Tx) error) error {
 	socket := tx.Conn().PgConn().Conn()
 	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // also ends a statement that does not use ctx
-	_, err := await(ctx, stopGrace/3, func() (any, error) {
-		stall := ctx.Value(stallWatchKey{}).(*stallWatch)
-		return nil, store.RunChange(tx, change, func() { stall.exempt.Store(true) })
-	})
+	_, err := await(ctx, stopGrace/3, func() (any, error) { return nil, store.RunChange(tx, change) })
 	switch {
 	case errors.Is(err, store.ErrTxEnded):
 		return errTxEnded

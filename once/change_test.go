@@ -85,7 +85,9 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 				f := f.With(f.Config()).Handling(func(_ context.Context, op *once.Op, _ optest.Params) (string, error) {
 					return "", register(op, func(ctx context.Context, tx pgx.Tx) error {
 						for _, sql := range statements {
-							if strings.HasSuffix(sql, "CHAIN") {
+							if direct, ok := strings.CutPrefix(sql, "conn: "); ok { // cannot be refused
+								_, _ = tx.Conn().Exec(ctx, direct)
+							} else if strings.HasSuffix(sql, "CHAIN") {
 								_ = tx.QueryRow(ctx, sql).Scan()
 							} else {
 								_, _ = tx.Exec(ctx, sql)
@@ -106,7 +108,7 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 				require.Zero(t, f.Count(`changes`), sql)
 			}
 
-			worker, op := run("SELECT; ROLLBACK", insert, "BEGIN")
+			worker, op := run("conn: ROLLBACK", insert, "BEGIN")
 			require.Equal(t, once.ReasonTransactionEnded, op.Reason)
 			require.NoError(t, onceadmin.Available(op, op.UpdatedAt).Resolve.Err)
 			f.Exec(`UPDATE operations SET outcome_unknown = true WHERE op_key = $1`, op.Key) // as after a crash
@@ -117,7 +119,7 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 			require.Equal(t, once.Stuck, op.State)
 			require.Zero(t, f.Count(`changes`))
 
-			_, op = run("SELECT; COMMIT", insert)
+			_, op = run("conn: COMMIT", insert)
 			require.NotEqual(t, once.Running, op.State)
 			require.Zero(t, f.Count(`changes`))
 
@@ -125,19 +127,6 @@ func TestChanges_DoNotRepeatAfterAStatementEndsTheTransaction(t *testing.T) {
 			require.Equal(t, 1, f.Count(`changes`))
 		})
 	}
-}
-
-func TestOnCommit_ThatEndsItsTransactionIsNotTakenForStalled(t *testing.T) {
-	f := optest.New(t).With(once.Config{LeaseTTL: 3 * time.Second})
-	f.Exec(`CREATE TABLE changes ()`)
-	op := f.Lease(f.Enqueue(1))
-	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
-		_, err := tx.Exec(ctx, `SELECT; ROLLBACK; INSERT INTO changes DEFAULT VALUES; COMMIT; SELECT pg_sleep(2.5)`)
-		assert.NoError(t, err)
-		return err
-	})
-	_ = complete(op) // on a slow machine, the lease has expired by now
-	require.Equal(t, 1, f.Count(`changes`))
 }
 
 func TestOnCommit_IsRetriedAtOnceOnlyIfALockHasFailedItsTransaction(t *testing.T) {
@@ -178,7 +167,7 @@ func TestOnCommit_ADeferredRollbackDoesNotHideACommit(t *testing.T) {
 	op := f.Lease(f.Enqueue(1))
 	op.OnCommit(func(ctx context.Context, tx pgx.Tx) error {
 		defer tx.Rollback(ctx)
-		_, err := tx.Exec(ctx, `SELECT; ROLLBACK; CREATE TABLE changes (); COMMIT`)
+		_, err := tx.Conn().Exec(ctx, `ROLLBACK; CREATE TABLE changes (); COMMIT`)
 		return err
 	})
 	require.NoError(t, complete(op))
@@ -189,12 +178,12 @@ func TestOnCommit_IsNotRepeatedAfterAStallIfItHasCommittedOrIsRunning(t *testing
 	f := optest.New(t)
 	for name, change := range map[string]func(context.Context, pgx.Tx){
 		"committed": func(ctx context.Context, tx pgx.Tx) {
-			_, err := tx.Exec(ctx, `SELECT; ROLLBACK; CREATE TABLE changes (); COMMIT`)
+			_, err := tx.Conn().Exec(ctx, `ROLLBACK; CREATE TABLE changes (); COMMIT`)
 			assert.NoError(t, err)
-			once.StallCommit(ctx)
+			once.StallCommits(f.Client)
 		},
-		"running": func(ctx context.Context, _ pgx.Tx) {
-			once.StallCommit(ctx)
+		"running": func(context.Context, pgx.Tx) {
+			once.StallCommits(f.Client)
 			<-t.Context().Done()
 			runtime.Goexit() // the connection is gone by now
 		},

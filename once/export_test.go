@@ -55,7 +55,11 @@ func (op *Op) AwaitHandlerReturn() {
 	}
 }
 
-// StallCommit cancels the commit whose OnCommit function received ctx, as the heartbeat does when a commit has stalled.
-func StallCommit(ctx context.Context) {
-	ctx.Value(stallWatchKey{}).(*stallWatch).cancel(errStalled)
+// StallCommits cancels the client's commits in progress, as the heartbeat does when a commit has stalled.
+func StallCommits(c *Client) {
+	c.heartbeat.mu.Lock()
+	defer c.heartbeat.mu.Unlock()
+	for w := range c.heartbeat.watches {
+		w.cancel(errStalled)
+	}
 }

@@ -144,7 +144,7 @@ func TestLine_DoesNotRetryADisplacedChangeThatHasCommitted(t *testing.T) {
 				close(placed)
 				statements = sql + "; " + lock
 			}
-			_, err := tx.Exec(ctx, statements)
+			_, err := tx.Conn().Exec(ctx, statements) // tx would refuse ROLLBACK
 			return err
 		})
 		return lease, placed
@@ -153,7 +153,7 @@ func TestLine_DoesNotRetryADisplacedChangeThatHasCommitted(t *testing.T) {
 	finishing.Go(func() { assert.NoError(t, complete(older)) })
 	<-placed
 
-	displaced, _ := queued(`SELECT; ROLLBACK; INSERT INTO changes DEFAULT VALUES; COMMIT`)
+	displaced, _ := queued(`ROLLBACK; INSERT INTO changes DEFAULT VALUES; COMMIT`)
 	require.NoError(t, complete(displaced))
 	require.Equal(t, []any{once.ReasonTransactionEnded, 1}, []any{displaced.Reason, f.Count(`changes`)})
 }

@@ -69,8 +69,8 @@ func (op *Op) IsStatusCheck() bool { return op.statusCheck }
 // PostgreSQL ends the transaction if it is idle for Config.LeaseTTL.
 //
 // fn must not end the transaction. tx.Commit returns an error. If fn executes COMMIT or ROLLBACK as SQL, the library
-// refuses the statement and marks the operation stuck. The library recognizes only the usual forms of these statements.
-// A COMMIT that it misses commits the result too, so the operation is done.
+// refuses the statement and marks the operation stuck. It cannot refuse what fn sends through tx.Conn. A COMMIT sent
+// that way commits the result too, so the operation is done.
 func (op *Op) OnCommit(fn func(ctx context.Context, tx pgx.Tx) error) {
 	op.onCommit = append(op.onCommit, fn)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -45,14 +44,7 @@ type stallWatch struct {
 	cancel   context.CancelCauseFunc
 
 	unlockedSince time.Time // zero unless the latest check found the row unlocked; only the heartbeat uses it
-
-	// exempt is set once an OnCommit function has sent SQL that may end the transaction. The row could then be unlocked
-	// on a healthy database, and trying again could repeat changes that have committed.
-	exempt atomic.Bool
 }
-
-// stallWatchKey is the context key of a transaction's *stallWatch.
-type stallWatchKey struct{}
 
 // retryStalled calls try, which runs the ending's transaction on pool. Whenever the transaction stalls, retryStalled
 // cancels try's context and calls try again.
@@ -85,7 +77,7 @@ func (h *heartbeat) watchForStall(
 		delete(h.watches, w)
 	}()
 
-	err := try(context.WithValue(ctx, stallWatchKey{}, w))
+	err := try(ctx)
 	// An OnCommit function must not be called again if it may have committed changes itself, or is still running.
 	repeatable := !errors.Is(err, errTxEnded) && !errors.Is(err, errLeftBehind)
 	if err != nil && repeatable && errors.Is(context.Cause(ctx), errStalled) {
@@ -126,7 +118,7 @@ func (h *heartbeat) cancelStalled(db store.DB) error {
 	}
 	for _, w := range slow {
 		switch {
-		case slices.Contains(locked, w.key), w.exempt.Load():
+		case slices.Contains(locked, w.key):
 			w.unlockedSince = time.Time{}
 		case w.unlockedSince.IsZero():
 			w.unlockedSince = time.Now()

@@ -78,7 +78,7 @@ func TestCustomRoute_RollsBackAndRetriesOnlyTheFailedEvents(t *testing.T) {
 		case session == "rollback":
 			err = tx.Rollback(ctx)
 		case session == "COMMIT":
-			_, _ = tx.Exec(ctx, `COMMIT`)
+			_, _ = tx.Exec(ctx, `SELECT 1; COMMIT; BEGIN`)
 		}
 		return err
 	}))
@@ -102,14 +102,14 @@ func TestCustomRoute_RollsBackAndRetriesOnlyTheFailedEvents(t *testing.T) {
 }
 
 // The first fetch stops right after the statement, as a crash would.
-func TestCustomRoute_LosesNoEventIfItEndsTheTransactionUnrecognized(t *testing.T) {
-	for _, sql := range []string{`/* unusual */ COMMIT`, `SELECT 1; ROLLBACK`} {
+func TestCustomRoute_LosesNoEventIfItEndsTheTransactionThroughConn(t *testing.T) {
+	for _, sql := range []string{`COMMIT`, `ROLLBACK`} {
 		t.Run(sql, func(t *testing.T) {
 			s := newSeller(t)
 			fixed := false
 			s.startWith(s.customRoute(func(ctx context.Context, tx pgx.Tx, session string) (err error) {
 				if session == "ends" && !fixed {
-					_, err = tx.Exec(ctx, sql)
+					_, err = tx.Conn().Exec(ctx, sql)
 				}
 				return err
 			}))

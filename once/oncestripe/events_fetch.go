@@ -194,8 +194,8 @@ func (f fetchRun) route(ctx context.Context, events []event, until int64) error 
 func (f fetchRun) commit(ctx context.Context, batch []event, until int64) error {
 	to := time.Unix(min(until, f.limit), 0).UTC()
 	err := f.inTx(ctx, func(tx pgx.Tx) error {
-		// Lock the cursors now, but move them last. If a custom route commits tx in a way that runCustom does not
-		// recognize, they are then still before the batch.
+		// Lock the cursors now, but move them last. If a custom route commits through tx.Conn, which runCustom cannot
+		// refuse, the cursors are then still before the batch.
 		if len(batch) > 0 {
 			if err := f.advanceAll(ctx, tx, time.Time{}); err != nil {
 				return err

@@ -206,7 +206,7 @@ func runCustom(ctx context.Context, tx pgx.Tx, r Route, e event, rec record) err
 			}
 		}()
 		handle := func(tx pgx.Tx) error { return r.custom(ctx, store.ManagedTx{Tx: tx}, e.JSON) }
-		return store.RunChange(tx, handle, func() {})
+		return store.RunChange(tx, handle)
 	})
 	triedToEnd := errors.Is(err, store.ErrEndRefused) || errors.Is(err, store.ErrTxEnded)
 	if triedToEnd || errors.As(err, new(*once.StuckError)) {

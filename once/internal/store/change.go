@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -16,20 +15,11 @@ var (
 	ErrTxEnded    = errors.New("the function sent COMMIT or ROLLBACK, so check whether its changes were saved")
 )
 
-// endsTx matches the usual ways to write COMMIT and ROLLBACK, so that they can be refused. If a statement ends the
-// transaction in another way, changeWatch.check notices afterward.
-var endsTx = regexp.MustCompile(
-	`(?i)^\s*(commit|end|rollback|abort)(\s+(work|transaction))?(\s+and(\s+no)?\s+chain)?\s*(;|$)`)
-
-// endsTxLater matches a string of several statements of which a later one may end the transaction. Such a string cannot
-// be refused, because the match may be inside a literal or a function's body.
-var endsTxLater = regexp.MustCompile(`(?is);.*\b(commit|end|rollback|abort)\b`)
-
 // RunChange calls a caller's function with tx, and refuses the statements that would end tx. It returns ErrEndRefused
-// if it has refused one, ErrTxEnded if it has missed one, and otherwise the function's error. It calls mayEnd before it
-// sends a statement that might end tx.
-func RunChange(tx pgx.Tx, change func(pgx.Tx) error, mayEnd func()) error {
-	w := &changeWatch{root: &WatchedTx{Tx: tx}, mayEnd: mayEnd}
+// if it has refused one, and otherwise the function's error. It does not see what the function sends through tx.Conn,
+// and returns ErrTxEnded if the connection is outside any transaction afterward.
+func RunChange(tx pgx.Tx, change func(pgx.Tx) error) error {
+	w := &changeWatch{root: &WatchedTx{Tx: tx}}
 	return w.result(change(changeTx{w.root, w}))
 }
 
@@ -38,7 +28,6 @@ func RunChange(tx pgx.Tx, change func(pgx.Tx) error, mayEnd func()) error {
 // return nil.
 type changeWatch struct {
 	root    *WatchedTx
-	mayEnd  func()
 	rows    pgx.Rows        // the latest query's rows, until check has recorded their error
 	failure *pgconn.PgError // the latest error, other than "current transaction is aborted"
 	refused bool            // a statement would have ended the transaction
@@ -79,10 +68,7 @@ func (w *changeWatch) check() {
 // admit also refuses every later statement.
 func (w *changeWatch) admit(ctx context.Context, sql string) context.Context {
 	w.check()
-	if endsTxLater.MatchString(sql) {
-		w.mayEnd()
-	}
-	if w.refused = w.refused || endsTx.MatchString(sql); !w.refused && !w.ended {
+	if w.refused = w.refused || endsTx(sql); !w.refused && !w.ended {
 		return ctx
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -141,7 +127,7 @@ func (tx changeTx) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchRes
 }
 
 func (tx changeTx) Prepare(ctx context.Context, name, sql string) (*pgconn.StatementDescription, error) {
-	described, err := tx.Tx.Prepare(ctx, name, sql)
+	described, err := tx.Tx.Prepare(tx.watch.admit(ctx, sql), name, sql)
 	return described, tx.watch.note(err)
 }
 
