@@ -61,8 +61,8 @@ func ShipmentKey(orderPublicID string) once.Key {
 
 // RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
 // updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, disputed,
-// owed in full, erased or out of stock, or if a settlement or full refund awaits approval. The caller must roll tx back
-// on error.
+// owed in full, erased or out of stock, or if a settlement, void or full refund awaits approval. The caller must roll
+// tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it, or is a Conflict if that is held for doubts which
@@ -180,6 +180,9 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err := checkNotSettling(ctx, tx, orderID); err != nil {
 		return err
 	}
+	if err := CheckNoPendingVoid(ctx, tx, orderID); err != nil {
+		return err
+	}
 	order, err := orders.Get(ctx, tx, orderID)
 	if err != nil {
 		return err
@@ -205,6 +208,27 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 		return pendingError("The order cannot ship because it has not been paid yet.")
 	}
 	return apperr.New(apperr.Conflict, "The order cannot ship because it has not been paid.")
+}
+
+// CheckNoPendingVoid returns a Conflict if an order cannot ship because a request to void its authorization awaits
+// approval. Without dual approval, the void would already have stopped the shipment. A capture does not end the hold:
+// it makes the request outdated, but an operator still has to decide whether the order should ship.
+func CheckNoPendingVoid(ctx context.Context, db postgres.DB, orderID int64) error {
+	var pending bool
+	err := db.QueryRow(ctx, `
+		SELECT EXISTS (
+			SELECT
+			FROM pending_voids
+			WHERE op_key = ANY(ARRAY(SELECT op_key FROM payments WHERE order_id = $1 AND state <> 'canceled'))
+		)`, orderID).Scan(&pending)
+	if err != nil {
+		return fmt.Errorf("finding the pending voids of order %d: %w", orderID, err)
+	}
+	if pending {
+		return apperr.New(apperr.Conflict, "The order cannot ship because a request to void its authorization awaits "+
+			"approval. Approve or reject it in the dashboard first.")
+	}
+	return nil
 }
 
 // CheckNotRefunded returns a Conflict if a paid order cannot ship because all of its money, apart from tips, has gone

@@ -168,11 +168,6 @@ func TestDualApproval_CoversTheCaptureOfAShipment(t *testing.T) {
 func TestDualApproval_FullRefundHoldsTheShipmentUntilItIsDecided(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
-	ship := func(order orders.Order) error { // as the API and the CLI do
-		r := payments.ShipmentRequest{OrderID: order.ID}
-		_, _, err := paymentstest.Submit(f.Fixture, payments.RequestShipment, r)
-		return err
-	}
 
 	// Two requests add up to the payment, and they hold it even after they have expired.
 	order := f.Paid()
@@ -181,14 +176,14 @@ func TestDualApproval_FullRefundHoldsTheShipmentUntilItIsDecided(t *testing.T) {
 	rest := f.requestRefundApproval(key, 1600)
 	requireConflict(t, "full refund awaits approval", f.try(request(actions.Ship, key)))
 	f.Advance(25 * time.Hour)
-	requireConflict(t, "full refund awaits approval", ship(order))
+	requireConflict(t, "full refund awaits approval", f.shipByAPI(order))
 	require.NoError(t, f.step(f.actions.Reject, rest, bob))
-	require.NoError(t, ship(order))
+	require.NoError(t, f.shipByAPI(order))
 
 	// A reissue is the same money as its debt.
 	order, _ = f.owed(1800)
 	f.requestRefundApproval(chargeOf(order), 1800)
-	require.NoError(t, ship(order))
+	require.NoError(t, f.shipByAPI(order))
 
 	// A request for the rest still holds the order if the earlier refund fails.
 	order = f.Paid()
@@ -196,7 +191,7 @@ func TestDualApproval_FullRefundHoldsTheShipmentUntilItIsDecided(t *testing.T) {
 	f.requestRefundApproval(chargeOf(order), 3000)
 	f.SetRefundStatus(earlier.ProviderRef, "failed", "unknown")
 	f.sync(f.IntentID(order))
-	requireConflict(t, "full refund awaits approval", ship(order))
+	requireConflict(t, "full refund awaits approval", f.shipByAPI(order))
 
 	// A shipment that was requested earlier stops, and that does not make the refund outdated.
 	order = f.Paid()
@@ -204,4 +199,37 @@ func TestDualApproval_FullRefundHoldsTheShipmentUntilItIsDecided(t *testing.T) {
 	full := f.requestRefundApproval(chargeOf(order), 0)
 	require.Equal(t, payments.ReasonNotPaid, f.Run(shipment).Reason)
 	require.NoError(t, f.step(f.approve, full, bob))
+}
+
+func TestDualApproval_VoidHoldsTheShipmentUntilItIsDecided(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	order := f.Authorized()
+	ship := f.submit(request(actions.Ship, chargeOf(order)))
+	void := f.submit(request(actions.Void, chargeOf(order)))
+	const held = "void its authorization awaits approval"
+
+	requireConflict(t, held, f.shipByAPI(order))
+	requireConflict(t, held, f.try(request(actions.Ship, chargeOf(order))))
+	requireConflict(t, held, f.step(f.approve, ship.ID, bob))
+	require.NoError(t, f.shipByAPI(f.Authorized()), "another order")
+
+	// A client that captures first does not avoid the hold.
+	f.Succeed(f.RequestCapture(order, "cap_1", 3600))
+	requireConflict(t, held, f.shipByAPI(order))
+	require.NoError(t, f.step(f.actions.Reject, void.ID, bob))
+	require.NoError(t, f.shipByAPI(order))
+
+	// Once the order is canceled, rejecting the request would not help.
+	order = f.Authorized()
+	f.submit(request(actions.Void, chargeOf(order)))
+	f.Succeed(f.RequestVoid(order, "void_1"))
+	requireConflict(t, "was voided", f.shipByAPI(order))
+}
+
+// shipByAPI requests a shipment as the API and the CLI do.
+func (f *fixture) shipByAPI(order orders.Order) error {
+	r := payments.ShipmentRequest{OrderID: order.ID, Actor: "api"}
+	_, _, err := paymentstest.Submit(f.Fixture, payments.RequestShipment, r)
+	return err
 }

@@ -13,7 +13,7 @@ import (
 
 // The actions here request a change to a payment, which a new operation carries out.
 
-// ship leaves stock and voids to payments.RequestShipment, which checks them under a lock.
+// ship leaves stock and voids in progress to payments.RequestShipment, which checks them under a lock.
 var ship = definition{
 	name:    Ship,
 	applies: func(t target) bool { return t.payment.IsInitial() },

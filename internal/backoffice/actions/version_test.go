@@ -181,7 +181,7 @@ func TestApprove_AppliesOnlyToTheStateThatWasRequested(t *testing.T) {
 		"reissue":                     {[]string{"a refund in Stripe", "a refund that fails"}, []string{"a sync"}},
 		"ship":                        {[]string{"a held shipment", "a requested capture"}, []string{"a sync"}},
 		"capture":                     {[]string{"a capture in Stripe"}, []string{"a sync"}},
-		"void":                        {[]string{"a requested shipment"}, nil},
+		"void":                        {[]string{"a requested capture"}, nil},
 		"retry a charge": {
 			[]string{"Abandon", "its success", "a need for consent"}, []string{"an automatic retry"},
 		},
