@@ -267,7 +267,7 @@ func checkUndisputed(ctx context.Context, tx pgx.Tx, orderID int64) error {
 // commit together. It never requests a capture, so retrying it cannot avoid dual approval.
 func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (any, error) {
 	retryAfter := min(max(op.Age()/4, time.Second), 5*time.Minute)
-	shown, err := loadShownDoubts(op)
+	accepted, err := s.loadAcceptedDoubts(ctx, op, c.OrderID)
 	if err != nil {
 		return nil, err
 	}
@@ -282,7 +282,7 @@ func (s *Service) ship(ctx context.Context, op *once.Op, c orders.StateChange) (
 			err = errCapturing // it was captured just now, so it has not been inspected
 		}
 		if err == nil {
-			err = holdForDoubts(ctx, tx, op, c.OrderID, doubts, shown)
+			err = holdForDoubts(ctx, tx, op, c.OrderID, doubts, accepted)
 		}
 		if err == nil {
 			err = orders.MarkShipped(ctx, tx, c.OrderID)

@@ -112,15 +112,26 @@ func (s *Service) syncRefundsForShipment(ctx context.Context, p Payment) error {
 	return nil
 }
 
-// loadShownDoubts returns the IDs of the doubts for which a shipment was last held. A status check forgets them,
-// because a wake-up may have kept the previous run from getting stuck, and so from showing them to anyone.
-func loadShownDoubts(op *once.Op) (ids []string, err error) {
-	if op.IsStatusCheck() {
-		op.Store(checkpointDoubts, ids)
-		return nil, nil
+// loadAcceptedDoubts returns the IDs of the doubts for which a shipment was last held, if an operator has accepted them
+// by requesting the shipment again.
+//
+// Otherwise it forgets them. This run may get stuck for another reason, and the next request would then accept doubts
+// that the shipment no longer shows. A status check always forgets them, because a wake-up may have kept the previous
+// run from getting stuck, and so from showing them to anyone.
+func (s *Service) loadAcceptedDoubts(ctx context.Context, op *once.Op, orderID int64) (ids []string, err error) {
+	if err := op.Load(checkpointDoubts, &ids); err != nil || len(ids) == 0 {
+		return nil, err
 	}
-	err = op.Load(checkpointDoubts, &ids)
-	return ids, err
+	order, err := orders.Get(ctx, s.pool, orderID)
+	if err != nil {
+		return nil, err
+	}
+	// A hold fails the shipment, and Retry leaves it failed. Only a new request changes its state.
+	if order.Shipment.State == orders.ShipmentRequested && !op.IsStatusCheck() {
+		return ids, nil
+	}
+	op.Store(checkpointDoubts, []string(nil))
+	return nil, op.Save(ctx)
 }
 
 // recordedDoubts returns the doubts that an order's own records raise: a capture in Stripe that has left part of it
@@ -144,9 +155,11 @@ func recordedDoubts(ctx context.Context, tx pgx.Tx, order orders.Order, since ti
 	return doubts, err
 }
 
-// holdForDoubts returns a Conflict of typeInDoubt unless an operator has accepted the given and the recorded doubts, by
-// requesting the shipment again after they were shown. The caller has locked the order's payments.
-func holdForDoubts(ctx context.Context, tx pgx.Tx, op *once.Op, orderID int64, doubts []doubt, shown []string) error {
+// holdForDoubts returns a Conflict of typeInDoubt unless accepted has the ID of each given and each recorded doubt.
+// The caller has locked the order's payments.
+func holdForDoubts(
+	ctx context.Context, tx pgx.Tx, op *once.Op, orderID int64, doubts []doubt, accepted []string,
+) error {
 	order, err := orders.Get(ctx, tx, orderID)
 	if err != nil {
 		return err
@@ -155,18 +168,14 @@ func holdForDoubts(ctx context.Context, tx pgx.Tx, op *once.Op, orderID int64, d
 	if err != nil {
 		return err
 	}
-	if doubts = append(doubts, recorded...); len(doubts) == 0 {
+	doubts = append(doubts, recorded...)
+	if !slices.ContainsFunc(doubts, func(d doubt) bool { return !slices.Contains(accepted, d.id) }) {
 		return nil
 	}
 
-	accepted := order.Shipment.State == orders.ShipmentRequested // a hold fails it, and a mere retry leaves it failed
 	var ids, texts []string
 	for _, d := range doubts {
-		accepted = accepted && slices.Contains(shown, d.id)
 		ids, texts = append(ids, d.id), append(texts, d.text)
-	}
-	if accepted {
-		return nil
 	}
 	op.Store(checkpointDoubts, ids)
 	return apperr.New(apperr.Conflict, "The order is on hold. %s", strings.Join(texts, " ")).WithType(typeInDoubt)

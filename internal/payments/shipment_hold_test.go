@@ -152,3 +152,25 @@ func TestShipment_WaitsForNeitherACanceledNorARunningRefund(t *testing.T) {
 	require.NoError(t, err)
 	f.Succeed(key)
 }
+
+func TestShipment_DoesNotAcceptADoubtThatAnotherReasonHasHidden(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	order := f.Paid()
+	key := f.RequestShipment(order)
+	run := func() once.Reason { // unlike f.Run, not as a status check
+		op, err := f.Ops.Run(t.Context(), key, nil)
+		require.NoError(t, err)
+		return op.Reason
+	}
+	f.RefundInStripe(f.IntentID(order), 100)
+	require.Equal(t, payments.ReasonPaymentInDoubt, run())
+
+	rest := f.RequestRefund(order, "rfd_1", 3500)
+	require.NoError(t, onceadmin.NewCommands(f.Pool).Retry(t.Context(), f.Op(key), nil))
+	require.Equal(t, payments.ReasonNotPaid, run())
+	f.Abandon(rest)
+
+	f.RequestShipment(order)
+	require.Equal(t, payments.ReasonPaymentInDoubt, run())
+}
