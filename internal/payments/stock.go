@@ -20,12 +20,13 @@ type refundScope struct {
 }
 
 // awaitingApproval is the total of the payment p's refunds that await approval, or NULL if there are none. It includes
-// the refunds that have failed since, so that a failure cannot turn a request for the rest into a partial one.
+// the refunds that have failed since, so that a failure cannot turn a request for the rest into a partial one. A failed
+// refund that has been reissued counts twice, which at worst holds a shipment until the outdated request is rejected.
 const awaitingApproval = `(
 	SELECT requested.total + (
 		SELECT coalesce(sum(amount), 0)
 		FROM refunds
-		WHERE order_id = p.order_id AND payment_id = p.id AND state = 'failed' AND created_at < requested.since
+		WHERE order_id = p.order_id AND payment_id = p.id AND state = 'failed'
 			AND coalesce(reversed_at, finalized_at) > requested.since
 	)
 	FROM (

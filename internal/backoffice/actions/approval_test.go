@@ -193,6 +193,13 @@ func TestDualApproval_FullRefundHoldsTheShipmentUntilItIsDecided(t *testing.T) {
 	f.sync(f.IntentID(order))
 	requireConflict(t, "full refund awaits approval", f.shipByAPI(order))
 
+	// The same goes for a refund that was made after the request.
+	order = f.Paid()
+	f.requestRefundApproval(chargeOf(order), 3000)
+	f.SetRefundStatus(f.Succeed(f.RequestRefund(order, "rfd_2", 600)).ProviderRef, "failed", "unknown")
+	f.sync(f.IntentID(order))
+	requireConflict(t, "full refund awaits approval", f.shipByAPI(order))
+
 	// A shipment that was requested earlier stops, and that does not make the refund outdated.
 	order = f.Paid()
 	shipment := f.RequestShipment(order)
