@@ -68,8 +68,13 @@ func ChangesPayment(op once.Operation) bool {
 	return op.Kind == ChargeKind || op.Kind == CaptureKind || op.Kind == VoidKind || op.Kind == RefundKind
 }
 
-// Version returns the version of an orphan.
-func (o OrphanPayment) Version() string {
+// OrphanVersion returns the version of an orphan. Like a pending refund, a return counts as soon as it is requested.
+func OrphanVersion(ctx context.Context, db postgres.DB, o OrphanPayment) (string, error) {
+	returning, err := unfinishedReturn(ctx, db, o.Intent)
+	return o.version() + string(returning), err
+}
+
+func (o OrphanPayment) version() string {
 	return fmt.Sprint(o.State, o.Held, o.Contested, o.Uncaptured, o.FailureCode)
 }
 
@@ -78,7 +83,7 @@ func SettlementVersion(ctx context.Context, db postgres.DB, s Settlement) (strin
 	id := fmt.Sprint(s.SettledAt.UnixMicro(), " ") // after a restore, another settlement can get the same s.ID
 	if s.Orphan {
 		orphan, err := getOrphan(ctx, db, s.PaymentIntent)
-		return id + orphan.Version(), err
+		return id + orphan.version(), err
 	}
 	payment, err := PaymentVersion(ctx, db, s.OrderID, s.PaymentIntent)
 	return id + payment, err

@@ -27,7 +27,7 @@ type target struct {
 	commands onceadmin.Availability
 	amount   money.Money // what the operation itself moves
 
-	paymentVersion   string      // see payments.OperationVersion
+	paymentVersion   string      // see payments.OperationVersion and payments.OrphanVersion
 	refundedInStripe money.Money // since this refund was requested
 
 	charge           payments.Charge   // unless it has succeeded
@@ -114,6 +114,9 @@ func loadTarget(ctx context.Context, db postgres.DB, op once.Operation) (target,
 // loadOrphan reads the open orphan that is t's subject, if there is one.
 func (t *target) loadOrphan(ctx context.Context, db postgres.DB) (err error) {
 	if t.orphan, err = payments.FindOpenOrphan(ctx, db, t.SubjectID); err != nil || t.orphan.Intent == "" {
+		return err
+	}
+	if t.paymentVersion, err = payments.OrphanVersion(ctx, db, t.orphan); err != nil {
 		return err
 	}
 	t.settling, err = pendingSettlement(ctx, db, t.SubjectID)

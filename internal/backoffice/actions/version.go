@@ -22,7 +22,7 @@ const OutdatedMessage = "The payment, order or operation has changed since this 
 func (t target) version(name Name) string {
 	switch {
 	case t.orphan.Intent != "": // an orphan has one version, whether or not it was reached through an event's operation
-		return digest(t.orphan.Version())
+		return digest(t.paymentVersion)
 	case name == Ship: // Ship accepts the reasons for a hold, so they must be the ones that the operator saw
 		return digest(t.paymentVersion, t.order.Shipment.State, t.hold)
 	}

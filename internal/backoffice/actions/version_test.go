@@ -153,6 +153,9 @@ var sceneChanges = map[string]func(*scene){
 		s.CaptureInStripe(s.intent, 3600)
 		s.Notify("payment_intent.succeeded", s.intent)
 	},
+	"another return": func(s *scene) {
+		require.NoError(s.T, s.step(s.approve, s.submit(returnOf(s.intent)).ID, bob))
+	},
 	"an automatic retry": func(s *scene) {
 		s.retryAfter(s.request.Key, "rate_limit", "")
 	},
@@ -190,7 +193,7 @@ func TestApprove_AppliesOnlyToTheStateThatWasRequested(t *testing.T) {
 		},
 		"retry a full refund": {[]string{"a refund in Stripe"}, nil},
 		"return": {
-			[]string{"a refund in Stripe", "a refund that fails", "a chargeback"}, []string{"a sync"},
+			[]string{"a refund in Stripe", "a refund that fails", "a chargeback", "another return"}, []string{"a sync"},
 		},
 		"return if uncaptured": {[]string{"a capture in Stripe"}, nil},
 		"return the rest":      {[]string{"a refund's failure"}, nil},
