@@ -145,6 +145,18 @@ func LockForShipment(ctx context.Context, tx pgx.Tx, ops *once.Client, charge on
 	return lockOrderPayments(ctx, tx, r.OrderID)
 }
 
+// LockExistingShipment is like [LockForShipment], but does nothing if the order has no shipment yet.
+func LockExistingShipment(ctx context.Context, tx pgx.Tx, charge once.Operation) error {
+	order, err := orders.Get(ctx, tx, orderIDOf(charge))
+	if err != nil || order.Shipment.State == "" {
+		return err
+	}
+	if _, err := opstore.Lock(ctx, tx, ShipmentKey(order.PublicID)); err != nil {
+		return err
+	}
+	return lockOrderPayments(ctx, tx, order.ID)
+}
+
 // captureForShipment requests a full capture, unless the order is paid or a capture is in progress.
 func captureForShipment(
 	ctx context.Context, tx pgx.Tx, ops *once.Client, key once.Key, r ShipmentRequest,

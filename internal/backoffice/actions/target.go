@@ -72,13 +72,15 @@ func (s *Service) lockTarget(ctx context.Context, tx pgx.Tx, r Request) (target,
 		err = apperr.New(apperr.NotFound, "Operation not found.")
 	}
 	// Captures, refunds and settlements change the version without locking the operation, so lock the payments too.
-	// Ship must lock its shipment before them. That creates the shipment, which must not happen before approval.
+	// Ship must lock its shipment before them. A missing shipment is created for that, but not before approval.
 	switch {
 	case err != nil || !payments.ChangesPayment(op):
 	case r.Name != Ship:
 		err = payments.LockPayments(ctx, tx, op)
 	case r.approvedBy != "":
 		err = payments.LockForShipment(ctx, tx, s.config.Ops, op)
+	default:
+		err = payments.LockExistingShipment(ctx, tx, op)
 	}
 	if err != nil {
 		return target{}, err

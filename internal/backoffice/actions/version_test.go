@@ -258,6 +258,23 @@ func TestShip_RefusesAFormThatShowedAnotherHold(t *testing.T) {
 	requireConflict(t, "changed since this form was opened", s.try(form))
 }
 
+func TestShip_WaitsForAConcurrentChangeToTheHold(t *testing.T) {
+	t.Parallel()
+	s := &scene{fixture: newFixture(t)}
+	form := request(actions.Ship, s.use(s.Authorized()))
+	sceneChanges["a held shipment"](s)
+	form.Version = s.describe(actions.Ship, form.Key).Version
+
+	shipped := make(chan error, 1)
+	s.InTx(func(tx pgx.Tx) error {
+		_, err := tx.Exec(t.Context(), `UPDATE operations SET error = 'In review.' WHERE kind = 'shipment'`)
+		go func() { shipped <- s.try(form) }()
+		s.awaitLockWaiter()
+		return err
+	})
+	requireConflict(t, "changed since this form was opened", <-shipped)
+}
+
 func TestApprove_WaitsForAConcurrentChangeToThePayment(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithLimits(t, tenDollars)
