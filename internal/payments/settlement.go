@@ -155,27 +155,6 @@ func CheckUndo(ctx context.Context, db postgres.DB, s Settlement) error {
 	return err
 }
 
-// checkNotSettling returns a Conflict while a request to settle one of an order's payments awaits approval. The
-// customer may have been repaid already, so the order must be neither refunded nor shipped. The caller has locked the
-// order's payments.
-func checkNotSettling(ctx context.Context, tx pgx.Tx, orderID int64) error {
-	var pending bool
-	err := tx.QueryRow(ctx, `
-		SELECT EXISTS (
-			SELECT
-			FROM pending_settlements
-			WHERE provider_ref = ANY(ARRAY(SELECT provider_ref FROM payments WHERE order_id = $1))
-		)`, orderID).Scan(&pending)
-	if err != nil {
-		return fmt.Errorf("finding the pending settlements of order %d: %w", orderID, err)
-	}
-	if pending {
-		return apperr.New(apperr.Conflict, "A request to mark a payment of this order as settled awaits approval. "+
-			"Approve or reject it in the dashboard first.")
-	}
-	return nil
-}
-
 const settledMessage = "This order has been settled with the shop, and needs no further payment."
 
 // errSettled ends a charge that has found a settled orphan.

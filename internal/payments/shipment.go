@@ -24,7 +24,7 @@ const ShipmentKind = "shipment"
 // Reasons for which a shipment waits or is stuck.
 const (
 	ReasonAwaitingCapture once.Reason = "awaiting_capture" // waiting
-	ReasonNotPaid         once.Reason = "not_paid"         // stuck: the capture failed, or a refund came first
+	ReasonNotPaid         once.Reason = "not_paid"         // stuck: a failed capture, a refund or a pending approval
 	ReasonOutOfStock      once.Reason = "out_of_stock"     // stuck: the order's units were released and sold
 	ReasonDisputed        once.Reason = "disputed"         // stuck: see Dispute.BlocksShipment
 	ReasonPaymentInDoubt  once.Reason = "payment_in_doubt" // stuck: an operator may request the shipment again
@@ -189,10 +189,7 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	if err := checkUndisputed(ctx, tx, orderID); err != nil {
 		return err
 	}
-	if err := checkNotSettling(ctx, tx, orderID); err != nil {
-		return err
-	}
-	if err := CheckNoPendingVoid(ctx, tx, orderID); err != nil {
+	if err := CheckNoPendingRequest(ctx, tx, orderID); err != nil {
 		return err
 	}
 	order, err := orders.Get(ctx, tx, orderID)
@@ -222,27 +219,6 @@ func checkPaid(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	return apperr.New(apperr.Conflict, "The order cannot ship because it has not been paid.")
 }
 
-// CheckNoPendingVoid returns a Conflict if an order cannot ship because a request to void its authorization awaits
-// approval. Without dual approval, the void would already have stopped the shipment. A capture does not end the hold:
-// it makes the request outdated, but an operator still has to decide whether the order should ship.
-func CheckNoPendingVoid(ctx context.Context, db postgres.DB, orderID int64) error {
-	var pending bool
-	err := db.QueryRow(ctx, `
-		SELECT EXISTS (
-			SELECT
-			FROM pending_voids
-			WHERE op_key = ANY(ARRAY(SELECT op_key FROM payments WHERE order_id = $1 AND state <> 'canceled'))
-		)`, orderID).Scan(&pending)
-	if err != nil {
-		return fmt.Errorf("finding the pending voids of order %d: %w", orderID, err)
-	}
-	if pending {
-		return apperr.New(apperr.Conflict, "The order cannot ship because a request to void its authorization awaits "+
-			"approval. Approve or reject it in the dashboard first.")
-	}
-	return nil
-}
-
 // CheckNotRefunded returns a Conflict if a paid order cannot ship because all of its money, apart from tips, has gone
 // back to the customer, is on its way back, is owed, or would go back if the pending requests were approved.
 func CheckNotRefunded(ctx context.Context, db postgres.DB, orderID int64) error {
@@ -264,7 +240,7 @@ func CheckNotRefunded(ctx context.Context, db postgres.DB, orderID int64) error 
 			"its payment is owed to the customer. If they take the goods instead, mark the payment as settled with 0.")
 	}
 	return apperr.New(apperr.Conflict, "The order cannot ship because a full refund awaits approval, "+
-		"in one request or several. Approve or reject them in the dashboard first.")
+		"in one request or several. To ship it, reject them on the dashboard's Approvals page.")
 }
 
 func checkUndisputed(ctx context.Context, tx pgx.Tx, orderID int64) error {

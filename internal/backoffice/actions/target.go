@@ -37,7 +37,7 @@ type target struct {
 	awaitingApproval int64             // requested refunds of payment, in minor units
 	debt             payments.Debt     // of payment, if any
 	held             money.Money       // by payment; see payments.Held
-	unshippable      string            // why a refund, a debt or a request to void keeps order from shipping, if one does
+	unshippable      string            // set if a refund, a debt or a pending approval keeps order from shipping
 	hold             string            // why the order's shipment is stuck, if it is
 	settling         string            // the result of pendingSettlement for payment or orphan
 
@@ -154,7 +154,7 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	if t.order, err = orders.Get(ctx, db, t.payment.OrderID); err != nil {
 		return err
 	}
-	err = payments.CheckNoPendingVoid(ctx, db, t.order.ID)
+	err = payments.CheckNoPendingRequest(ctx, db, t.order.ID)
 	if err == nil && t.order.State == orders.Paid {
 		err = payments.CheckNotRefunded(ctx, db, t.order.ID)
 	}

@@ -1,0 +1,62 @@
+package payments
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"shop/internal/platform/apperr"
+	"shop/internal/platform/postgres"
+)
+
+var (
+	errSettling = apperr.New(apperr.Conflict, "A request to mark a payment of this order as settled awaits approval. "+
+		"Approve or reject it in the dashboard first.")
+	errVoidRequested = apperr.New(apperr.Conflict, "The order cannot ship because a request to void its authorization "+
+		"awaits approval. To ship it, reject the request on the dashboard's Approvals page.")
+)
+
+// pendingRequests says which actions on an order's payments await approval. For refunds, see awaitingApproval.
+type pendingRequests struct{ settlement, void bool }
+
+func findPendingRequests(ctx context.Context, db postgres.DB, orderID int64) (p pendingRequests, err error) {
+	err = db.QueryRow(ctx, `
+		SELECT EXISTS (
+			SELECT
+			FROM pending_settlements
+			WHERE provider_ref = ANY(ARRAY(SELECT provider_ref FROM payments WHERE order_id = $1))
+		), EXISTS (
+			SELECT
+			FROM pending_voids
+			WHERE op_key = ANY(ARRAY(SELECT op_key FROM payments WHERE order_id = $1 AND state <> 'canceled'))
+		)`, orderID).Scan(&p.settlement, &p.void)
+	if err != nil {
+		return p, fmt.Errorf("finding the pending approval requests of order %d: %w", orderID, err)
+	}
+	return p, nil
+}
+
+// checkNotSettling returns a Conflict while a request to settle one of an order's payments awaits approval. The
+// customer may have been repaid already, so the order must not be refunded. The caller has locked the order's payments.
+func checkNotSettling(ctx context.Context, tx pgx.Tx, orderID int64) error {
+	pending, err := findPendingRequests(ctx, tx, orderID)
+	if pending.settlement {
+		return errSettling
+	}
+	return err
+}
+
+// CheckNoPendingRequest returns a Conflict if an order cannot ship because a settlement or a void awaits approval.
+// Without dual approval, either could already have stopped the shipment. A capture makes a request to void outdated,
+// but does not end the hold: an operator still has to decide whether the order should ship.
+func CheckNoPendingRequest(ctx context.Context, db postgres.DB, orderID int64) error {
+	pending, err := findPendingRequests(ctx, db, orderID)
+	switch {
+	case pending.settlement:
+		return errSettling
+	case pending.void:
+		return errVoidRequested
+	}
+	return err
+}
