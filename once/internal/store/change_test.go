@@ -12,7 +12,7 @@ import (
 )
 
 // PostgreSQL supplies the expected result: each string is first sent without RunChange.
-func TestRunChange_RefusesExactlyTheSQLThatEndsATransaction(t *testing.T) {
+func TestRunChange_RefusesTheSQLThatEndsATransaction(t *testing.T) {
 	f, ctx := optest.New(t), t.Context()
 	ends := func(send func(pgx.Tx) error) (bool, error) {
 		tx, err := f.Pool.Begin(ctx)
@@ -30,7 +30,7 @@ func TestRunChange_RefusesExactlyTheSQLThatEndsATransaction(t *testing.T) {
 		`/* a */ COMMIT`, `COMMIT/**/AND/**/CHAIN`, "-- it's\nCOMMIT -- b", "--\rCOMMIT", `/* /* ' */ ' */ COMMIT`,
 		`SELECT '\'; COMMIT; --'`, `SELECT E'\''; COMMIT; --'`, `SELECT name'\'; COMMIT; --'`,
 		`SELECT 1 AS "'"; COMMIT; --'`, `SELECT $$'$$; COMMIT; --'`, `SELECT 1 AS é$$; COMMIT; --$$`,
-		`SELECT '--', '/*', 4/2-1; COMMIT`,
+		`SELECT '--', '/*', 4/2-1; COMMIT`, "SELECT E'a' -- continued\n'\\''; COMMIT; --'",
 
 		`SAVEPOINT "a"; ROLLBACK TO "a"`, `SELECT 1; SELECT CASE WHEN true THEN 1 END;`, `SELECT 1 AS commit`,
 		`SELECT 'it''s; COMMIT;'`, `SELECT e'''\'; COMMIT;'`, `SELECT 1 AS "; COMMIT;"`, `SELECT 1 --; COMMIT`,
@@ -50,7 +50,7 @@ func TestRunChange_RefusesExactlyTheSQLThatEndsATransaction(t *testing.T) {
 	}
 
 	// A prepared statement is later run by its name, which says nothing about its SQL.
-	for _, sql := range []string{`COMMIT`, `PREPARE TRANSACTION 'a'`} {
+	for _, sql := range []string{`COMMIT`, "\vCOMMIT", `PREPARE TRANSACTION 'a'`, `PREPARE TRANSACTION U&'a'`} {
 		prepare := func(tx pgx.Tx) error { _, err := tx.Prepare(ctx, "finish", sql); return err }
 		_, err := ends(func(tx pgx.Tx) error { return store.RunChange(tx, prepare) })
 		assert.ErrorIs(t, err, store.ErrEndRefused, sql)

@@ -7,15 +7,18 @@ import (
 )
 
 // This file finds the statements that end a transaction. It reads only enough SQL to tell where a statement begins.
-// The rules are from https://www.postgresql.org/docs/current/sql-syntax-lexical.html.
+// The rules are from https://www.postgresql.org/docs/current/sql-syntax-lexical.html, with the default setting of
+// standard_conforming_strings. The END of a function body that is written as BEGIN ATOMIC is mistaken for a COMMIT.
 
 var (
 	// endStatement matches a whole statement that has no comments or quoted text. It does not match ROLLBACK TO.
-	endStatement = regexp.MustCompile(`(?i)^\s*(prepare\s+transaction|` +
+	endStatement = regexp.MustCompile(`(?i)^\s*(prepare\s+transaction(\s+u&[\s\w]*)?|` +
 		`(commit|end|rollback|abort)(\s+(work|transaction))?(\s+and(\s+no)?\s+chain)?)\s*$`)
 
-	// quoted matches a line comment, a string with backslash escapes, a plain string or a quoted identifier.
-	quoted = regexp.MustCompile(`^(?s:--[^\r\n]*|[eE]'(?:[^'\\]|\\.|'')*'|'[^']*'|"[^"]*")`)
+	// quoted matches a line comment, a plain string, a quoted identifier or a string with backslash escapes. The last
+	// continues, escapes included, if only white space and line comments separate it from the next quote.
+	quoted = regexp.MustCompile(`^(?s:--[^\r\n]*|'[^']*'|"[^"]*"|` +
+		`[eE]'(?:[^'\\]|\\.|'(?:[\s\v]|--[^\r\n]*[\r\n])*')*')`)
 	// dollarTag matches the delimiter of a dollar-quoted string, such as $$ or $body$.
 	dollarTag = regexp.MustCompile(`^\$[\w[:^ascii:]]*\$`)
 )
@@ -35,6 +38,7 @@ func endsTx(sql string) bool {
 		sql = sql[n:]
 	}
 	for statement := range strings.SplitSeq(code.String(), ";") {
+		statement = strings.ReplaceAll(statement, "\v", " ") // white space in newer versions of PostgreSQL
 		if endStatement.MatchString(statement) {
 			return true
 		}
