@@ -25,6 +25,21 @@ func ListRefunds(ctx context.Context, db postgres.DB, f ListFilter) ([]Refund, e
 	return queryRefunds(ctx, db, where, args)
 }
 
+// RefundsOfPayment returns all of a payment's refunds, oldest first.
+func RefundsOfPayment(ctx context.Context, db postgres.DB, p Payment) ([]Refund, error) {
+	return queryRefunds(ctx, db, "r.order_id = $1 AND r.payment_id = $2 ORDER BY r.created_at, r.id", p.OrderID, p.ID)
+}
+
+// RefundsByOrder returns all refunds of the given orders, oldest first, by order number.
+func RefundsByOrder(ctx context.Context, db postgres.DB, orderIDs ...int64) (map[int64][]Refund, error) {
+	all, err := queryRefunds(ctx, db, "r.order_id = ANY($1) ORDER BY r.created_at, r.id", orderIDs)
+	byOrder := map[int64][]Refund{}
+	for _, r := range all {
+		byOrder[r.OrderID] = append(byOrder[r.OrderID], r)
+	}
+	return byOrder, err
+}
+
 // SamplePendingRefunds returns Stripe's IDs of up to limit pending refunds that were created there, chosen at random.
 func SamplePendingRefunds(ctx context.Context, db postgres.DB, limit int) ([]string, error) {
 	return collectRows(ctx, db, "sampling pending refunds", pgx.RowTo[string], `
@@ -68,6 +83,12 @@ const selectRefunds = `
 	SELECT r.id, r.public_id, r.order_id,
 		(SELECT order_public_id FROM charges WHERE op_key = p.op_key) AS order_public_id,
 		` + isOverdueRefund + ` AS overdue,
+		r.state = 'requested' AND (SELECT state = 'stuck' FROM once_operations WHERE op_key = r.op_key) IS TRUE
+			AS stuck,
+		r.state = 'failed' AND (SELECT outcome = 'canceled' FROM once_operations WHERE op_key = r.op_key) IS TRUE
+			AS abandoned,
+		(coalesce((SELECT amount FROM debts WHERE payment_id = p.id AND ` + isUnpaidRefund + `), 0), r.currency)
+			AS owed,
 		r.payment_id, p.public_id AS payment, p.provider_ref AS payment_intent,
 		coalesce(r.op_key, '') AS op_key, coalesce(r.provider_ref, '') AS provider_ref,
 		(r.amount, r.currency) AS amount, r.state, r.reason, r.requested_by,

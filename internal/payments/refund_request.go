@@ -55,6 +55,11 @@ type Refund struct {
 	FinalizedAt    *time.Time
 	ReversedAt     *time.Time // set if it failed after it had succeeded
 	Overdue        bool       // it is an ExceptionPendingRefund
+	Stuck          bool       // its operation has stopped, and needs an operator
+	Abandoned      bool       // an operator has ended its operation; State is then StateFailed
+	// Owed is the Debt of the refund's payment, which can include other failed refunds. It is zero unless this refund
+	// was refused or has failed.
+	Owed money.Money
 }
 
 // pendingInStripe reports whether r was created in Stripe and has not ended. No operation follows it, so a sync must.

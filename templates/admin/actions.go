@@ -84,6 +84,7 @@ type ActionForm struct {
 	Description       string
 	Warning           string
 	Unavailable       string // reason; empty if the action is available
+	BlockedByURL      string // the stuck operation that makes it unavailable, if any
 	ActionID          string
 	AsOf              string // when a group of operations was counted, in RFC 3339; otherwise empty
 	Version           string // of what the form describes; optional
@@ -91,6 +92,7 @@ type ActionForm struct {
 	MaxAmount         money.Money
 	Outcomes          []string // options, if the action takes an outcome
 	Outcome           string   // selected option
+	Partial           bool     // asks how much of MaxAmount to move
 	Result            bool     // asks for the result of a success
 	Tracking          bool     // asks for a carrier and a tracking number
 	Recipient         bool     // asks for a corrected email address
@@ -115,7 +117,7 @@ type FailedRefund struct {
 }
 
 // HasAmount reports whether the form asks for an amount. What was repaid has no default: only the operator knows it.
-func (f ActionForm) HasAmount() bool { return f.Amount != "" || f.Settles && f.MaxAmount.Amount > 0 }
+func (f ActionForm) HasAmount() bool { return f.Partial || f.Settles && f.MaxAmount.Amount > 0 }
 
 // suggestedAction returns the index of the action to highlight, or -1. It skips actions that need consent, because
 // they can repeat an effect.

@@ -50,7 +50,8 @@ var (
 
 	refundForm = admin.ActionForm{
 		Label: "Refund", URL: "/admin/operations", Description: "Refunds up to $237.00 to the original card.",
-		Amount: "237.00", MaxAmount: sampleTotal, Irreversible: true, Destructive: true, RequiresApproval: true,
+		Partial: true, Amount: "237.00", MaxAmount: sampleTotal,
+		Irreversible: true, Destructive: true, RequiresApproval: true,
 	}
 	unavailableForm = admin.ActionForm{Label: "Release lease", Unavailable: "The lease has not expired."}
 )

@@ -17,12 +17,13 @@ import (
 type Action struct {
 	Name        Name
 	Description string
-	Warning     string // optional; a consequence that is easy to overlook
-	Unavailable string // why the action is not allowed; empty if it is
+	Warning     string   // optional; a consequence that is easy to overlook
+	Unavailable string   // why the action is not allowed; empty if it is
+	BlockedBy   once.Key // the stuck operation that makes it unavailable, if any
 
 	Amount       money.Money    // the most that it can move, now or when a worker runs it
 	Partial      bool           // it accepts Request.Amount
-	Suggested    money.Money    // if Partial, the amount to offer instead of Amount; optional
+	Suggested    money.Money    // if Partial, the amount to fill in; zero leaves the field empty
 	Outcomes     []once.Outcome // the choices for Request.Outcome, if any
 	Irreversible bool           // it requires Request.Confirmed
 	Version      string         // of the target as it was described; see version.go

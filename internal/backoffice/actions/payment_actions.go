@@ -3,6 +3,7 @@ package actions
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"once"
 	"shop/internal/orders"
@@ -62,7 +63,7 @@ var capture = definition{
 	applies: isAuthorized,
 	describe: func(t target) Action {
 		return Action{
-			Amount: t.payment.Capturable(), Partial: true, Irreversible: true,
+			Amount: t.payment.Capturable(), Suggested: t.payment.Capturable(), Partial: true, Irreversible: true,
 			Description: fmt.Sprintf("Captures up to %s and releases the rest.", t.payment.Capturable()),
 		}
 	},
@@ -97,6 +98,15 @@ var refund = definition{
 	name:    Refund,
 	applies: func(t target) bool { return t.Kind == payments.ChargeKind },
 	describe: func(t target) Action {
+		// A stuck refund is still sent when someone retries it. A second request for the same money would have another
+		// idempotency key, so both would be paid.
+		if i := slices.IndexFunc(t.refunds, func(r payments.Refund) bool { return r.Stuck }); i >= 0 {
+			a := unavailable("A refund of %s is stuck, and can still be paid. Retry or abandon that refund instead "+
+				"of requesting another, or the customer could be refunded twice.", t.refunds[i].Amount)
+			a.BlockedBy = t.refunds[i].OpKey
+			return a
+		}
+
 		available := t.held
 		switch {
 		case t.payment.Amount.Amount == 0:
@@ -125,6 +135,9 @@ var refund = definition{
 			Description: description, Amount: available, Partial: true, Irreversible: true,
 			used: t.refunded(), // splitting a refund must not avoid approval
 		}
+		if t.awaitingApproval == 0 {
+			a.Suggested = available
+		}
 		if owed := t.debt.Amount.Amount; owed > t.awaitingApproval {
 			a.Suggested = money.Money{Amount: owed - t.awaitingApproval, Currency: available.Currency}
 			a.Description += fmt.Sprintf(" The customer is owed %s from a refund that failed: %s. "+
@@ -133,6 +146,11 @@ var refund = definition{
 			a.Warning = t.debt.Advice()
 		} else {
 			a.Warning = repaidWarning(t.payment) // a debt's advice includes the repayment
+		}
+		if unfinished := t.payment.RefundPending; unfinished.Amount > 0 {
+			a.Suggested = money.Money{}
+			a.Warning = fmt.Sprintf("A refund of %s has already been requested, and has not finished. Do not request "+
+				"it again: any amount that you enter is refunded in addition.\n%s", unfinished, a.Warning)
 		}
 		return a
 	},

@@ -35,6 +35,7 @@ type target struct {
 	order            orders.Order      // of the payment
 	disputes         payments.Disputes // of order
 	awaitingApproval int64             // requested refunds of payment, in minor units
+	refunds          []payments.Refund // of payment
 	debt             payments.Debt     // of payment, if any
 	held             money.Money       // by payment; see payments.Held
 	unshippable      string            // set if a refund, a debt or a pending approval keeps order from shipping
@@ -128,6 +129,9 @@ func (t *target) loadOrphan(ctx context.Context, db postgres.DB) (err error) {
 // loadPayment reads the payment of a successful charge and, if the charge can ship, its order.
 func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	if t.payment, _, err = payments.PaymentByKey(ctx, db, t.Key); err != nil {
+		return err
+	}
+	if t.refunds, err = payments.RefundsOfPayment(ctx, db, t.payment); err != nil {
 		return err
 	}
 	if t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, t.Key); err != nil {

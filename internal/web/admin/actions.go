@@ -219,13 +219,13 @@ func actionForm(targetURL string, action actions.Action) views.ActionForm {
 		MaxAmount: action.Amount, Irreversible: action.Irreversible, Tracking: action.Name == actions.Ship,
 		RequiresApproval: action.RequiresApproval, ApprovalThreshold: action.ApprovalThreshold,
 		Recipient: action.Name == actions.ResendReceipt, Result: action.Name == actions.Resolve,
-		Version: action.Version,
+		Version: action.Version, Partial: action.Partial, BlockedByURL: operationURL(action.BlockedBy),
 		Consent: action.Consent, NeedsConsent: action.NeedsConsent, ConsentStatement: actions.ConsentStatement,
 	}
 	// Marking an email as delivered cannot be undone either, but it only records what has already happened.
 	form.Destructive = action.Irreversible && action.Name != actions.MarkDelivered
-	if action.Partial {
-		form.Amount = cmp.Or(action.Suggested, action.Amount).Decimal()
+	if action.Suggested.Amount > 0 {
+		form.Amount = action.Suggested.Decimal()
 	}
 	for _, outcome := range action.Outcomes {
 		form.Outcomes = append(form.Outcomes, string(outcome))
