@@ -50,14 +50,6 @@ func SamplePendingRefunds(ctx context.Context, db postgres.DB, limit int) ([]str
 		LIMIT $1`, limit)
 }
 
-// OrdersWithPendingRefunds returns those of the orders that have an unfinished refund.
-func OrdersWithPendingRefunds(ctx context.Context, db postgres.DB, orderIDs []int64) ([]int64, error) {
-	return collectRows(ctx, db, "finding pending refunds", pgx.RowTo[int64], `
-		SELECT DISTINCT order_id
-		FROM refunds
-		WHERE order_id = ANY($1) AND state = 'requested'`, orderIDs)
-}
-
 // RefundedOrders returns an entry for each of the orders that has a successful refund or a repayment. The value is
 // true if everything captured for the order, including tips, has been refunded.
 func RefundedOrders(ctx context.Context, db postgres.DB, orderIDs []int64) (map[int64]bool, error) {

@@ -36,7 +36,7 @@ const (
 
 var labels = map[string]string{
 	typePaid: "Receipt email", typeCharge: "Charge receipt", typeRefund: "Refund receipt",
-	typeRefundFailed: "Refund failure", typeReminder: "Payment reminder", typeShipped: "Shipment email",
+	typeRefundFailed: "Refund failure email", typeReminder: "Payment reminder", typeShipped: "Shipment email",
 	typeResend: "Receipt resend", typeAuthorized: "Confirmation email", typeCanceled: "Cancellation email",
 }
 

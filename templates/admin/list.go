@@ -61,6 +61,8 @@ type Cell struct {
 	Error bool          // Text is an error message
 	Muted bool          // de-emphasized, and hidden on narrow screens
 
+	NoteTone ui.NoticeKind // if set, Note is a second badge of this color
+
 	Time       time.Time // the time that Text represents
 	At         time.Time // shown as an age
 	Until      time.Time // shown as a countdown

@@ -19,9 +19,9 @@ type OperationRow struct {
 	Kind       string
 	Subject    string
 	SubjectURL string
-	State      string // pending, running, waiting, done or stuck
+	State      string // pending, running, waiting, done or stuck; failed or canceled for a refund that was not paid
 	Reason     string
-	Outcome    string // succeeded, declined, failed or canceled; empty until done
+	Outcome    string // follows State, such as "succeeded" or "sent"; empty until done
 	Owner      string
 	LeaseUntil time.Time
 	Fence      int64
@@ -34,11 +34,11 @@ type OperationRow struct {
 // Tone returns the color of the state badge.
 func (r OperationRow) Tone() ui.NoticeKind {
 	switch {
-	case r.State == "stuck":
+	case r.State == "stuck", r.State == "failed":
 		return ui.NoticeDanger
 	case r.State == "waiting":
 		return ui.NoticeWarn
-	case r.State == "done" && r.Outcome == "succeeded":
+	case r.Outcome == "succeeded", r.Outcome == "sent":
 		return ui.NoticeOK
 	case r.State == "running":
 		return ui.NoticeInfo
@@ -50,6 +50,7 @@ func (r OperationRow) Tone() ui.NoticeKind {
 type OperationView struct {
 	Shell
 	Operation      OperationRow
+	OrderBadges    []Cell // the present state of its order, if it has one
 	Explanation    string // of the current state
 	Next           string // the next automatic step
 	TooLate        bool   // it succeeded although an operator asked to abandon it; Next is then a warning

@@ -28,8 +28,9 @@ import (
 // PaymentIntent or a settlement.
 type actionPage struct {
 	views.ActionView
-	target  member // identifies the target in JSON
-	perform func(ctx context.Context, tx pgx.Tx) (actions.Result, error)
+	target      member // identifies the target in JSON
+	storedState string // for JSON, if it can differ from the state that is shown
+	perform     func(ctx context.Context, tx pgx.Tx) (actions.Result, error)
 }
 
 // actionRoutes registers an action's form, its JSON description and its submission.
@@ -51,7 +52,8 @@ func (a *Admin) actionRoutes(
 		return a.renderAction(c, http.StatusOK, page.ActionView, token)
 	})))
 	r.GET("/api"+path, k.JSON(with(func(c *gin.Context, page actionPage) error {
-		return writeJSON(c, append(actionJSON(page.Action), page.target, member{"state", page.Operation.State}))
+		state := cmp.Or(page.storedState, page.Operation.State)
+		return writeJSON(c, append(actionJSON(page.Action), page.target, member{"state", state}))
 	})))
 	r.POST(path, k.Page(with(submit)))
 }
@@ -122,10 +124,15 @@ func (a *Admin) loadOperationAction(c *gin.Context) (page actionPage, err error)
 	if err != nil {
 		return page, err
 	}
+	status, err := a.operationStatus(ctx, op)
+	if err != nil {
+		return page, err
+	}
 	action, err := a.Actions.Describe(ctx, op, name, actorOf(c))
 
 	page.List, page.ListURL, page.target = "Operations", "/admin/operations", member{"operation", op.Key}
-	page.Operation, page.Action = operationSummary(op), actionForm(operationURL(op.Key), action)
+	page.Operation, page.Action = operationSummary(status), actionForm(operationURL(op.Key), action)
+	page.storedState = string(op.State)
 	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
 		return a.performAction(ctx, tx, c, action, actions.Request{Key: op.Key, PaymentIntent: op.SubjectID})
 	}

@@ -21,7 +21,6 @@ import (
 	"shop/internal/platform/telemetry"
 	"shop/internal/web/httpx"
 	views "shop/templates/admin"
-	"shop/templates/ui"
 )
 
 func (a *Admin) operation(c *gin.Context) error {
@@ -42,14 +41,17 @@ func (a *Admin) operation(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	disputes, err := a.explainDisputes(ctx, op)
+	status, err := a.operationStatus(ctx, op)
 	if err != nil {
 		return err
 	}
-	explanation, next := explainState(op, now)+disputes, explainNextStep(op, now.In(ui.Zone(ctx)))
+	explanation, next, err := a.explain(ctx, status, now)
+	if err != nil {
+		return err
+	}
 
 	if isAPI(c) {
-		return writeJSON(c, append(fieldsObject(operationFields(op)), object{
+		return writeJSON(c, append(fieldsObject(operationFields(status)), object{
 			{"explanation", explanation}, {"next_step", next},
 			{"identity", op.Identity}, {"params", op.Params}, {"fingerprint", op.Fingerprint},
 			{"result", op.Result},
@@ -61,10 +63,11 @@ func (a *Admin) operation(c *gin.Context) error {
 
 	unknownExplained := op.State == once.Stuck || currentReason(op) == payments.ReasonOutcomeUnknown
 	v := views.OperationView{
-		Shell: a.shell(c), Operation: operationSummary(op),
+		Shell: a.shell(c), Operation: operationSummary(status),
 		Explanation: explanation, Next: next,
-		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained, TooLate: tooLateToAbandon(op),
-		Identity: indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
+		OutcomeUnknown: op.OutcomeUnknown && !unknownExplained,
+		TooLate:        tooLateToAbandon(op) && status.failedRefund == nil,
+		Identity:       indent(op.Identity), Params: indent(op.Params), Result: indent(op.Result), Event: eventText,
 		Fingerprint: op.Fingerprint, ProviderRef: op.ProviderRef, ProviderURL: a.providerURL(op.Kind, op.ProviderRef),
 		DueAt: deref(op.DueAt), FirstSentAt: deref(op.FirstSentAt),
 		Timeline: t.sorted(), Waterfall: t.waterfall(), Actions: forms, JSONURL: jsonURL(operationURL(op.Key)),
@@ -83,6 +86,11 @@ func (a *Admin) operation(c *gin.Context) error {
 	}
 	if t.order != nil {
 		v.Operation.SubjectURL, v.ShopURL = orderURL(t.order.ID), "/orders/"+t.order.PublicID
+		order, err := a.orderStatus(ctx, t.order.ID)
+		if err != nil {
+			return err
+		}
+		v.OrderBadges = order.badges()
 	}
 	return httpx.Render(c, http.StatusOK, views.OperationPage(v))
 }
@@ -117,11 +125,12 @@ func (a *Admin) eventPayload(ctx context.Context, op once.Operation) (text strin
 	return cmp.Or(body.Text, "No payload is stored for this event."), orNil(body.Text), err
 }
 
-func operationSummary(op once.Operation) views.OperationRow {
+func operationSummary(s operationStatus) views.OperationRow {
+	op, state := s.Operation, s.stateCell()
 	return views.OperationRow{
 		Key: string(op.Key), URL: operationURL(op.Key), Kind: operationLabel(op),
 		Subject: op.SubjectType + " " + op.SubjectID,
-		State:   string(op.State), Reason: statusLabel(op), Outcome: string(op.Outcome),
+		State:   state.Text, Reason: state.Note, Outcome: state.Extra,
 		Owner: op.Owner, LeaseUntil: deref(dueAtIf(op, once.Running)),
 		Fence: op.Fence, Claims: op.Claims, Replays: op.Replays,
 		LastError: op.Error, CreatedAt: op.CreatedAt,
@@ -155,7 +164,11 @@ func (a *Admin) inspector(c *gin.Context) error {
 	var match any
 	v.Key, v.Canonical = string(key), string(canonical)
 	if op, err := a.Ops.Get(c.Request.Context(), key); err == nil {
-		v.Operation, match = new(operationSummary(op)), fieldsObject(operationFields(op))
+		status, err := a.operationStatus(c.Request.Context(), op)
+		if err != nil {
+			return err
+		}
+		v.Operation, match = new(operationSummary(status)), fieldsObject(operationFields(status))
 	} else if !errors.Is(err, once.ErrNotFound) {
 		return err
 	}

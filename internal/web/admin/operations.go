@@ -21,6 +21,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/platform/money"
 	"shop/internal/platform/opstore"
+	"shop/internal/receipts"
 	"shop/internal/webhooks"
 	views "shop/templates/admin"
 	"shop/templates/ui"
@@ -64,8 +65,12 @@ func (a *Admin) readOperations(ctx context.Context, q query) (r listResult, err 
 	if err != nil {
 		return r, err
 	}
+	section, err := a.operationsSection(ctx, "", ops)
+	if err != nil {
+		return r, err
+	}
 
-	r = listResult{fields: fields, next: next, sections: []views.Section{operationsSection("", ops)}}
+	r = listResult{fields: fields, next: next, sections: []views.Section{section}}
 	err = r.setTotal(q, "operation", func() (int64, bool, error) { return opstore.NewQueries(a.Pool).Count(ctx, f) })
 	return r, err
 }
@@ -284,10 +289,11 @@ func restrictSubjects(f *opstore.Filter, subjectType string, ids ...string) {
 	f.SubjectType, f.SubjectIDs = subjectType, both
 }
 
-func operationsSection(heading string, ops []once.Operation) views.Section {
+func (a *Admin) operationsSection(ctx context.Context, heading string, ops []once.Operation) (views.Section, error) {
+	statuses, err := a.operationStatuses(ctx, ops...)
 	return views.Section{
-		Name: "operations", Heading: heading, Table: tableOf(ops, operationFields), Empty: "No operations yet.",
-	}
+		Name: "operations", Heading: heading, Table: tableOf(statuses, operationFields), Empty: "No operations yet.",
+	}, err
 }
 
 // identifyOperation returns the fields that start every row about an operation.
@@ -312,12 +318,12 @@ func stateSince(op once.Operation) time.Time {
 	return op.UpdatedAt
 }
 
-func operationFields(op once.Operation) []field {
-	amount := amountOf(op.Params)
+func operationFields(s operationStatus) []field {
+	op, amount := s.Operation, amountOf(s.Params)
 	return append(identifyOperation(op),
 		num("amount", "Amount", optionalMoneyCell(amount)),
 		data("currency", amount.Currency),
-		col("state", "State", stateCell(op)),
+		col("state", "State", s.stateCell()),
 		data("since", stateSince(op)),
 		data("outcome", op.Outcome),
 		data("reason", currentReason(op)),
@@ -351,6 +357,9 @@ func stateCell(op once.Operation) cell {
 		c.Tone = ui.NoticeWarn
 	} else if op.Succeeded() {
 		c.Tone = ui.NoticeOK
+	}
+	if op.Kind == receipts.Kind && op.Succeeded() {
+		c.Extra = "sent" // "succeeded" would seem to describe the payment or refund that the email is about
 	}
 	return c
 }

@@ -26,7 +26,7 @@ func (a *Admin) order(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	returns, err := a.orderReturns(ctx, o)
+	status, err := a.orderStatus(ctx, o.ID)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (a *Admin) order(c *gin.Context) error {
 	}
 
 	if isAPI(c) {
-		body, nextPages := fieldsObject(orderFields(o, returns)), object{}
+		body, nextPages := fieldsObject(orderFields(status)), object{}
 		for _, s := range sections {
 			body = append(body, member{s.Name, rowObjects(s.Table)})
 			if s.Footer.NextURL != "" {
@@ -59,7 +59,7 @@ func (a *Admin) order(c *gin.Context) error {
 	}
 	v := views.DetailView{
 		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
-		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: orderStateCell(o, returns),
+		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: status.stateCell(),
 		Sections: sections, Timeline: t.sorted(), Waterfall: t.waterfall(),
 		Actions: append(ship, eraseForm(o, actorOf(c))),
 		Stats: []views.Stat{
@@ -101,9 +101,13 @@ func (a *Admin) orderSections(
 		views.Section{Name: "approvals", Heading: "Awaiting approval", Table: tableOf(pending, approvalFields)})
 	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })
 
+	operations, err := a.operationsSection(ctx, "Operations", ops)
+	if err != nil {
+		return nil, err
+	}
 	r.sections = append(r.sections,
 		views.Section{Name: "shipping", Heading: "Shipping", Table: tableOf([]orders.Order{o}, shippingFields)},
-		operationsSection("Operations", ops),
+		operations,
 		views.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
 	if err := r.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList()); err != nil {
 		return nil, err

@@ -95,7 +95,10 @@ func (a *Admin) message(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	related := operationsSection("Related operations", ops)
+	related, err := a.operationsSection(c.Request.Context(), "Related operations", ops)
+	if err != nil {
+		return err
+	}
 	forms := []views.ActionForm{publishForm(m, actorOf(c))}
 
 	if isAPI(c) {

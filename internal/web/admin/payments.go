@@ -47,7 +47,8 @@ func (a *Admin) readPayments(ctx context.Context, q query) (listResult, error) {
 		purpose, authorized, refunded := textCell(p.Purpose), moneyCell(p.Authorized), optionalMoneyCell(p.Refunded)
 		purpose.Muted, authorized.Muted = p.Purpose == "order", p.Authorized == p.Amount
 		if p.RefundPending.Amount > 0 {
-			refunded.Note = p.RefundPending.Format() + " pending"
+			p.Refunded.Amount -= p.RefundPending.Amount // the exported value still includes it
+			refunded.Text, refunded.Note = p.Refunded.Format(), p.RefundPending.Format()+" pending"
 		}
 		disputes := byOrder[p.OrderID].Of(p.PublicID)
 		return []field{
@@ -79,17 +80,10 @@ func (a *Admin) readRefunds(ctx context.Context, q query) (listResult, error) {
 	list, next := paginateByID(list, q.limit, func(r payments.Refund) int64 { return r.ID })
 
 	table := tableOf(list, func(r payments.Refund) []field {
-		state := withNote(badgeCell(r.State), r.FailureMessage)
-		if r.Overdue {
-			state.Note = "pending in Stripe for over a week"
-		}
-		if r.Canceled() {
-			state.Text, state.Tone = "canceled", stateTone("canceled") // exports and the filter use the stored state
-		}
 		return []field{
 			col("id", "Refund", shortIDCell(r.PublicID, operationURL(r.OpKey))),
 			col("order", "Order", orderCell(r.OrderID)),
-			col("state", "State", state),
+			col("state", "State", refundStateCell(r)),
 			num("amount", "Amount", moneyCell(r.Amount)),
 			data("currency", r.Amount.Currency),
 			col("reason", "Reason", withNote(textCell(r.Reason), "by "+r.RequestedBy)),
