@@ -69,7 +69,7 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 
 func (f Filter) query(columns string) (string, pgx.NamedArgs) {
 	where, args := f.where()
-	if IsNameSearch(f.Text) {
+	if isNameSearch(f.Text) {
 		return f.nameQuery(columns), args
 	}
 	order := postgres.NewestFirst("orders.id", f.PublicIDs != nil || f.Email != "" || strings.TrimSpace(f.Text) != "")

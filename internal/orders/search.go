@@ -34,8 +34,8 @@ func parseSearch(text string) search {
 	return search{nameBegins, text}
 }
 
-// IsNameSearch reports whether a Filter with this Text compares it with buyers' names.
-func IsNameSearch(text string) bool { return parseSearch(text).condition == nameBegins }
+// isNameSearch reports whether a Filter with this Text compares it with buyers' names.
+func isNameSearch(text string) bool { return parseSearch(text).condition == nameBegins }
 
 // nameQuery returns the SQL for one page of a search by name, newest first.
 //

@@ -114,6 +114,7 @@ type Section struct {
 	Empty    string  // shown if the table has no rows
 	Scenario ui.Link // offered with Empty; set by a hook
 	Hidden   bool    // omitted from ListPage
+	OnTop    bool    // shown before the other sections of ListPage
 	Footer   ListFooter
 }
 

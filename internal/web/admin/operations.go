@@ -50,7 +50,7 @@ var (
 
 func (a *Admin) operationsList() listing {
 	return listing{
-		path: "operations", title: "Operations", read: a.readOperations, extend: a.addOrdersByName, tabs: a.stateTabs,
+		path: "operations", title: "Operations", read: a.readOperations, extend: a.addOrders, tabs: a.stateTabs,
 		lead: "Charges, refunds, emails and other effects, each with its own idempotency key. " +
 			"Handled Stripe events are hidden by default.",
 	}
@@ -219,15 +219,15 @@ func (a *Admin) applySearch(ctx context.Context, text string, f *opstore.Filter)
 	return err
 }
 
-// addOrdersByName adds the orders whose buyer's name begins with the search text, because the search box of every
-// page leads to the operations list. Text such as "Deedee" can be both a name and a key prefix, so both are looked up.
-func (a *Admin) addOrdersByName(ctx context.Context, q query, r *listResult) error {
-	text := q.Get("q")
-	if !orders.IsNameSearch(text) || strings.HasPrefix(text, "req_") {
+// addOrders adds the orders that match the search text, because the search box of every page leads to the operations
+// list. Text such as "Deedee" can be both a name and a key prefix, so both are looked up.
+func (a *Admin) addOrders(ctx context.Context, q query, r *listResult) error {
+	text := strings.TrimSpace(q.Get("q"))
+	if text == "" {
 		return nil
 	}
 	list := a.ordersList()
-	list.lead = "The buyer's name begins with your search. Other filters do not apply."
+	list.lead = "Orders that match your search. Other filters do not apply."
 	q.Values = url.Values{"q": {text}}
 	var found listResult
 	if err := found.embed(ctx, q, list); err != nil {
@@ -235,6 +235,7 @@ func (a *Admin) addOrdersByName(ctx context.Context, q query, r *listResult) err
 	}
 	if len(found.sections[0].Table.Rows) > 0 {
 		hideIfEmpty(r.sections)
+		r.sections[0].Heading, found.sections[0].OnTop = "Operations", true
 		r.sections = append(r.sections, found.sections...)
 	}
 	return nil
