@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -104,16 +105,6 @@ type ActionForm struct {
 	NeedsConsent      bool
 	RequiresApproval  bool        // at MaxAmount
 	ApprovalThreshold money.Money // amounts up to this need no approval
-
-	FailedRefunds []FailedRefund // of the payment that the action settles
-}
-
-// FailedRefund is a refund that did not reach the customer.
-type FailedRefund struct {
-	Amount    money.Money
-	CreatedAt time.Time
-	Reason    string // why it was requested
-	Cause     string // why it failed
 }
 
 // HasAmount reports whether the form asks for an amount. What was repaid has no default: only the operator knows it.
@@ -131,6 +122,7 @@ type ActionView struct {
 	ListURL   string
 	List      string
 	Operation OperationRow
+	Order     OrderFacts
 	Action    ActionForm
 	Reason    string
 	Errors    []ui.FieldError
@@ -139,7 +131,11 @@ type ActionView struct {
 	Recipient               string
 	Result                  string
 	RequiresReauth          bool
+	SeveralFailed           bool // more than one refund of the payment to settle has failed
 }
+
+// backURL is where the form leads if nothing is submitted.
+func (v ActionView) backURL() string { return cmp.Or(v.Order.URL, v.Operation.URL) }
 
 func (v ActionView) errorFor(field string) string { return ui.ErrorFor(v.Errors, field) }
 
@@ -190,6 +186,7 @@ type Approval struct {
 type ApprovalView struct {
 	Shell
 	Row           Approval
+	Order         OrderFacts
 	CannotApprove string // reason; empty if the current user can approve
 	ReasonInput   string
 	Errors        []ui.FieldError

@@ -124,6 +124,9 @@ var refund = definition{
 
 		available.Amount -= t.awaitingApproval
 		description := fmt.Sprintf("Refunds up to %s of the %s captured.", available, t.payment.Amount)
+		if t.payment.IsInitial() && t.order.Shipment.State != orders.Shipped {
+			description += " A full refund of the order stops its shipment."
+		}
 		if t.held != t.payment.Refundable() {
 			description += " A chargeback has taken part of the payment, so Stripe may refuse unless you win it."
 		}

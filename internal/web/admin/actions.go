@@ -128,6 +128,9 @@ func (a *Admin) loadOperationAction(c *gin.Context) (page actionPage, err error)
 	if err != nil {
 		return page, err
 	}
+	if page.Order, err = a.orderFacts(ctx, op, name); err != nil {
+		return page, err
+	}
 	action, err := a.Actions.Describe(ctx, op, name, actorOf(c))
 
 	page.List, page.ListURL, page.target = "Operations", "/admin/operations", member{"operation", op.Key}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -121,10 +122,31 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 			"The requester has stated: “" + actions.ConsentStatement + "”"
 	}
 	if r.OpKey != "" {
-		v.Row.OperationURL = operationURL(r.OpKey)
+		if err := a.addApprovalTarget(c, &v, r); err != nil {
+			return err
+		}
 		v.EventsURL += "?subject=operation+" + string(r.OpKey)
 	}
 	return httpx.Render(c, problem.status, views.ApprovalPage(v))
+}
+
+// addApprovalTarget shows an approver what the requester's form would show now.
+func (a *Admin) addApprovalTarget(c *gin.Context, v *views.ApprovalView, r actions.Approval) error {
+	ctx := c.Request.Context()
+	op, err := a.Ops.Get(ctx, r.OpKey)
+	if err != nil {
+		return err
+	}
+	if v.Order, err = a.orderFacts(ctx, op, r.Action); err != nil {
+		return err
+	}
+	v.Row.OperationURL = cmp.Or(v.Order.URL, operationURL(op.Key))
+
+	action, err := a.Actions.Describe(ctx, op, r.Action, actorOf(c))
+	if action.BlockedBy != "" {
+		v.CannotApprove = cmp.Or(v.CannotApprove, action.Unavailable)
+	}
+	return err
 }
 
 func (a *Admin) approvalJSON(c *gin.Context) error {

@@ -39,6 +39,10 @@ func actionCell(targetURL string, name actions.Name) cell {
 func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
 	intentID := c.Param("intent")
 	action, u, err := a.Actions.DescribeSettle(c.Request.Context(), intentID, actorOf(c))
+	if err != nil {
+		return page, err
+	}
+	refunds, err := payments.RefundsByOrder(c.Request.Context(), a.Pool, u.OrderID)
 
 	page.List, page.ListURL, page.target = "Payments", "/admin/payments", member{"payment_intent", intentID}
 	page.Operation = views.OperationRow{Kind: "payment", Subject: intentID, URL: page.ListURL}
@@ -47,11 +51,7 @@ func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
 	}
 	page.Action = actionForm(intentURL(intentID), action)
 	page.Action.Settles, page.Action.MaxAmount = true, u.MaxRepaid
-	for _, r := range u.FailedRefunds {
-		page.Action.FailedRefunds = append(page.Action.FailedRefunds, views.FailedRefund{
-			Amount: r.Amount, CreatedAt: r.CreatedAt, Reason: r.Reason, Cause: r.FailureMessage,
-		})
-	}
+	page.Order.Refunds, page.SeveralFailed = refundRows(refunds[u.OrderID], intentID), len(u.FailedRefunds) > 1
 	page.perform = func(ctx context.Context, tx pgx.Tx) (actions.Result, error) {
 		if action.Unavailable != "" { // there may be no currency to parse the amount in
 			return actions.Result{}, apperr.New(apperr.Conflict, "%s", action.Unavailable)

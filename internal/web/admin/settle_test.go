@@ -192,7 +192,8 @@ func TestSettleForm_ListsFailedRefundsAndNeedsApprovalForALargerRepayment(t *tes
 	page := "/admin/orders/" + order.SubjectID()
 	path, form := ada.openForm(page, settleLink, "amount", "12.00")
 	shown := ada.get(path).want(200, "is owed $6.00", "Maximum $36.00", "over $10.00", "account numbers", "no email")
-	require.Equal(t, 2, shown.count("#failed-refunds dt"))
+	require.Regexp(t, `(\$6.00failed.*){2}\$1.00canceled`, shown.Find("#earlier-refunds").Text())
+	shown.want(200, "repay each separate refund only once")
 
 	request := ada.post(path, form).redirect()
 	require.Len(t, f.Debts(), 1)

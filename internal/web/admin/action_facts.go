@@ -1,0 +1,67 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"once"
+	"shop/internal/backoffice/actions"
+	"shop/internal/orders"
+	"shop/internal/payments"
+	views "shop/templates/admin"
+)
+
+// paymentActions are the actions on a successful charge that its order's page offers.
+var paymentActions = []actions.Name{actions.Ship, actions.Capture, actions.Void, actions.Refund}
+
+// orderFacts returns what an operator must know about an order to decide on an action on one of its operations. It
+// returns the zero value for an action that concerns only the operation, such as Retry.
+func (a *Admin) orderFacts(ctx context.Context, op once.Operation, name actions.Name) (f views.OrderFacts, _ error) {
+	if op.SubjectType != orders.SubjectType || name != actions.ResendReceipt && !slices.Contains(paymentActions, name) {
+		return f, nil
+	}
+	o, err := a.orderStatus(ctx, parseOrderNumber(op.SubjectID))
+	if err != nil {
+		return f, err
+	}
+
+	f = views.OrderFacts{Title: "Order " + o.SubjectID(), URL: orderURL(o.ID), Customer: o.Name, Badges: o.badges()}
+	switch name {
+	case actions.ResendReceipt:
+		f.Email, f.Recipient = operationLabel(op), cmp.Or(o.Email, "Erased")
+	case actions.Ship:
+		f.Items, f.Address, f.Refunds = itemsOf(o.Order), addressOf(o.Order), refundRows(o.refunds, "")
+	case actions.Refund:
+		f.Items, f.Refunds = itemsOf(o.Order), refundRows(o.refunds, op.ProviderRef)
+	default:
+		f.Items = itemsOf(o.Order)
+	}
+	return f, nil
+}
+
+func itemsOf(o orders.Order) (items []views.Item) {
+	for _, l := range o.Lines {
+		items = append(items,
+			views.Item{Name: l.Name, SKU: l.SKU, Quantity: l.Quantity, UnitPrice: l.UnitPrice, Total: l.Total})
+	}
+	return items
+}
+
+func addressOf(o orders.Order) string {
+	return cmp.Or(strings.Join(o.Address.Lines(), ", "), "No address")
+}
+
+// refundRows returns the refunds of one PaymentIntent, or all of them if intentID is empty.
+func refundRows(refunds []payments.Refund, intentID string) (rows []views.Refund) {
+	for _, r := range refunds {
+		if intentID == "" || r.PaymentIntent == intentID {
+			rows = append(rows, views.Refund{
+				Amount: r.Amount, State: refundStateCell(r), CreatedAt: r.CreatedAt, Reason: r.Reason,
+				URL: operationURL(r.OpKey),
+			})
+		}
+	}
+	return rows
+}

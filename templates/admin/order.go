@@ -1,0 +1,35 @@
+package admin
+
+import (
+	"time"
+
+	"shop/internal/platform/money"
+)
+
+// OrderFacts is what a form shows of the order that it concerns. Empty fields are left out.
+type OrderFacts struct {
+	Title, URL string
+	Customer   string
+	Badges     []Cell // the order's present state
+	Items      []Item
+	Address    string
+	Refunds    []Refund
+	Email      string // which email is resent, such as "Refund receipt"
+	Recipient  string // the order's current email address
+}
+
+// Item is a line of an order.
+type Item struct {
+	Name, SKU        string
+	Quantity         int
+	UnitPrice, Total money.Money
+}
+
+// Refund is a refund that has been requested, in any state.
+type Refund struct {
+	Amount    money.Money
+	State     Cell
+	CreatedAt time.Time
+	Reason    string // why it was requested
+	URL       string // its operation; empty if it was made in Stripe
+}
