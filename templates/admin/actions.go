@@ -159,6 +159,8 @@ type AuditEntryView struct {
 	Row     AuditRow
 	Changes []AuditChange
 	Notice  ui.Notice
+	Result  *OperationRow // the operation that the action created or changed, as it is now; may be nil
+	Links   []ui.Link     // where to go next
 }
 
 // AuditChange is a field that an action changed.

@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -146,7 +148,34 @@ func (a *Admin) auditEntryPage(c *gin.Context) error {
 	case doneBefore:
 		v.Notice = alreadySubmitted("")
 	}
+	if v.Result, err = a.actionResult(c.Request.Context(), e); err != nil {
+		return err
+	}
+	if e.SubjectType == orders.SubjectType {
+		v.Links = append(v.Links, ui.Link{Text: "Back to order " + e.SubjectID, URL: v.Row.SubjectURL})
+	}
+	if actions.Name(e.Action) == actions.Ship {
+		v.Links = append(v.Links, ui.Link{Text: "Unshipped orders", URL: "/admin/orders?shipment=unshipped"})
+	}
 	return httpx.Render(c, http.StatusOK, views.AuditEntryPage(v))
+}
+
+// actionResult returns the operation that an action created, or else the one that it changed. It returns nil if there
+// is none, or if the operation has expired.
+func (a *Admin) actionResult(ctx context.Context, e audit.Entry) (*views.OperationRow, error) {
+	if !slices.Contains(actions.All, actions.Name(e.Action)) {
+		return nil, nil // a request for approval also names an operation, but has not changed it
+	}
+	created, _ := e.After["created_operation"].(string)
+	op, err := a.Ops.Get(ctx, once.Key(cmp.Or(created, e.OpKey)))
+	if errors.Is(err, once.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	status, err := a.operationStatus(ctx, op)
+	return new(operationSummary(status)), err
 }
 
 func nextStepText(e audit.Entry) string {
@@ -172,7 +201,7 @@ func nextStepText(e audit.Entry) string {
 		return "The operation is not canceled yet. A worker will check with the provider, and cancel it unless it " +
 			"is too late. Open the operation to see the result."
 	}
-	return "A worker will process it shortly."
+	return "A worker carries it out, so it may not have finished yet."
 }
 
 // changedFields returns the fields that differ, sorted by name.
