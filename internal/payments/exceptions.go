@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"shop/internal/orders"
 	"shop/internal/platform/postgres"
 )
 
@@ -67,38 +68,49 @@ const overdueCutoff = `(SELECT clock_timestamp() - interval '7 days')`
 
 // OpenExceptions counts the open exceptions. It reads none that has ended.
 func OpenExceptions(ctx context.Context, db postgres.DB) (Exceptions, error) {
+	return countExceptions(ctx, db, "true", "true")
+}
+
+// OrderExceptions is [OpenExceptions] for one order, including the orphans whose metadata names it.
+func OrderExceptions(ctx context.Context, db postgres.DB, o orders.Order) (Exceptions, error) {
+	return countExceptions(ctx, db, "order_id = $1", "order_public_id = $2", o.ID, o.PublicID)
+}
+
+// countExceptions counts the open exceptions that two SQL conditions select. ofOrphan applies to unclaimed_intents,
+// and ofOrder to the tables that have an order_id.
+func countExceptions(ctx context.Context, db postgres.DB, ofOrder, ofOrphan string, args ...any) (Exceptions, error) {
 	rows, _ := db.Query(ctx, `
 		WITH actionable_disputes AS (
 			SELECT state
 			FROM `+allDisputes+`
-			WHERE closed_at IS NULL AND `+needsResponse+`
+			WHERE closed_at IS NULL AND `+needsResponse+` AND `+ofOrder+`
 		), expiring AS (
 			SELECT id
 			FROM payments p
-			WHERE state = 'authorized'
+			WHERE state = 'authorized' AND `+ofOrder+`
 				AND least(created_at, authorized_at) < (SELECT clock_timestamp() - interval '5 days')
 				AND NOT EXISTS (SELECT FROM captures c WHERE c.payment_id = p.id AND c.state = 'requested')
 		), requested_refunds AS MATERIALIZED ( -- keeps the planner off the index on op_key, which has finished refunds
-			SELECT * FROM refunds WHERE state = 'requested'
+			SELECT * FROM refunds WHERE state = 'requested' AND `+ofOrder+`
 		), overdue AS (
 			SELECT id FROM requested_refunds r WHERE `+isOverdueRefund+`
 		), overdue_orphans AS (
 			SELECT provider_ref
 			FROM unclaimed_intents u
-			WHERE refund_pending_since < `+overdueCutoff+`
+			WHERE refund_pending_since < `+overdueCutoff+` AND `+ofOrphan+`
 				AND NOT EXISTS (SELECT FROM payments WHERE provider_ref = u.provider_ref OFFSET 0)
 		)
 		SELECT (SELECT count(*) FROM actionable_disputes),
-			(SELECT count(*) FROM payment_reviews WHERE `+isOpenReview+`),
-			(SELECT count(*) FROM unclaimed_intents u WHERE `+isOpenOrphan+`),
-			(SELECT count(*) FROM debts),
+			(SELECT count(*) FROM payment_reviews WHERE `+isOpenReview+` AND `+ofOrder+`),
+			(SELECT count(*) FROM unclaimed_intents u WHERE `+isOpenOrphan+` AND `+ofOrphan+`),
+			(SELECT count(*) FROM debts d WHERE (SELECT `+ofOrder+` FROM payments WHERE id = d.payment_id)),
 			(SELECT count(*) FROM expiring),
 			(SELECT coalesce(max(id) + 1, 0) FROM expiring),
 			(SELECT count(*) FROM actionable_disputes WHERE `+isInquiry+`),
 			(SELECT count(*) FROM overdue) + (SELECT count(*) FROM overdue_orphans),
 			(SELECT coalesce(max(id) + 1, 0) FROM overdue),
 			(SELECT count(*) FROM overdue_orphans),
-			(SELECT coalesce(min(provider_ref), '') FROM overdue_orphans)`)
+			(SELECT coalesce(min(provider_ref), '') FROM overdue_orphans)`, args...)
 	open, err := pgx.CollectExactlyOneRow(rows, pgx.RowToStructByPos[Exceptions])
 	if err != nil {
 		return open, fmt.Errorf("counting payment exceptions: %w", err)

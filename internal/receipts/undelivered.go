@@ -40,15 +40,15 @@ func (r *Reader) Undelivered(ctx context.Context, otherKinds ...string) ([]once.
 
 	resentAt, seen := map[once.Key]time.Time{}, map[once.Key]bool{}
 	for _, op := range sent {
-		resentAt[originalKey(op)] = *op.FinishedAt
+		resentAt[OriginalKey(op)] = *op.FinishedAt
 	}
 	return slices.DeleteFunc(failed, func(op once.Operation) bool {
-		key := originalKey(op)
+		key := OriginalKey(op)
 		omit := seen[key] || resentAt[key].After(*op.FinishedAt)
 		seen[key] = true
 		return omit
 	}), nil
 }
 
-// originalKey returns the key of the receipt that op resends, or else op's own key.
-func originalKey(op once.Operation) once.Key { return cmp.Or(paramsOf(op).Original, op.Key) }
+// OriginalKey returns the key of the receipt that op resends, or else op's own key.
+func OriginalKey(op once.Operation) once.Key { return cmp.Or(paramsOf(op).Original, op.Key) }

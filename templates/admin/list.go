@@ -163,9 +163,7 @@ type DetailView struct {
 	Subject   string // subtitle
 	Badge     Cell
 	Lead      string
-	Stats     []Stat
 	Sections  []Section
-	ID        string
 	Texts     []TextBlock
 	Actions   []ActionForm
 	FrameURL  string // document to embed in a sandboxed iframe

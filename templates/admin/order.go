@@ -6,6 +6,28 @@ import (
 	"shop/internal/platform/money"
 )
 
+// OrderView is the data of OrderPage.
+type OrderView struct {
+	Shell
+	Now       time.Time
+	Title, ID string
+	Customer  string
+	Email     string // empty if the customer was erased
+	PlacedAt  time.Time
+	Badges    []Cell
+	Stats     []Stat
+	Tasks     []Task
+	CanAct    bool // the current user is an operator
+	Actions   []ActionForm
+	Erase     ActionForm
+	Items     []Item
+	Address   string
+	Waterfall Waterfall
+	Records   []Section
+	Timeline  []TimelineEntry
+	JSONURL   string
+}
+
 // OrderFacts is what a form shows of the order that it concerns. Empty fields are left out.
 type OrderFacts struct {
 	Title, URL string

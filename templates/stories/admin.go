@@ -48,6 +48,18 @@ var (
 		},
 	}
 
+	sampleFacts = admin.OrderFacts{
+		Title: "Order 1042", URL: "/admin/orders/1042", Customer: hostileText,
+		Badges: []admin.Cell{
+			{Text: "paid", Badge: true, Tone: ui.NoticeOK, Note: "refund stuck", NoteTone: ui.NoticeDanger},
+		},
+		Items: []admin.Item{{Name: hostileText, SKU: "stool", Quantity: 3, UnitPrice: usd(7900), Total: sampleTotal}},
+		Refunds: []admin.Refund{{
+			Amount: usd(900), CreatedAt: storyNow, Reason: hostileText, URL: "/admin/operations",
+			State: admin.Cell{Text: "stuck", Badge: true, Tone: ui.NoticeDanger},
+		}},
+	}
+
 	refundForm = admin.ActionForm{
 		Label: "Refund", URL: "/admin/operations", Description: "Refunds up to $237.00 to the original card.",
 		Partial: true, Amount: "237.00", MaxAmount: sampleTotal,
@@ -138,11 +150,14 @@ func operationStories() []Story {
 	filtered.Filtered, filtered.Fields = true, slices.Clone(list.Fields)
 	filtered.Fields[0].Value, filtered.Fields[1].Value = "stuck", "30s"
 
-	order := admin.DetailView{
-		Shell: adminShell, Now: storyNow, Back: "Orders", Title: "Order 1042", Subject: hostileText, ID: "ord_1",
-		Badge:    admin.Cell{Text: "paid", Badge: true, Tone: ui.NoticeOK},
-		Stats:    []admin.Stat{{Label: "Placed", Text: "0 s ago", Time: storyNow}},
-		Sections: list.Sections, Timeline: sampleTimeline, Waterfall: sampleWaterfall,
+	order := admin.OrderView{
+		Shell: adminShell, Now: storyNow, Title: "Order 1042", Customer: hostileText, ID: "ord_1", PlacedAt: storyNow,
+		Email: "ada@example.com", Badges: sampleFacts.Badges, Items: sampleFacts.Items, Address: hostileText,
+		Stats:  []admin.Stat{{Label: "Shipment", Text: "Shipped", Time: storyNow}},
+		Tasks:  []admin.Task{{Title: "Refund: 1 operation is stuck", Advice: "Fix the API key.", URL: "#operations"}},
+		CanAct: true, Actions: []admin.ActionForm{refundForm, unavailableForm},
+		Erase:   admin.ActionForm{Label: "Erase customer", URL: "/admin/orders"},
+		Records: list.Sections, Timeline: sampleTimeline, Waterfall: sampleWaterfall,
 	}
 	receipt := admin.DetailView{
 		Shell: adminShell, Back: "Receipts", Title: "Receipt 7", Frame: "Email", FrameURL: "email-receipt",
@@ -158,7 +173,7 @@ func operationStories() []Story {
 		{"default", "List", admin.ListPage(list)},
 		{"empty", "List", admin.ListPage(empty)},
 		{"no matches", "List", admin.ListPage(filtered)},
-		{"order", "Detail", admin.DetailPage(order)},
+		{"order", "Detail", admin.OrderPage(order)},
 		{"receipt", "Detail", admin.DetailPage(receipt)},
 		{"found", "Inspector", admin.InspectorPage(found)},
 		{"invalid", "Inspector", admin.InspectorPage(invalid)},
@@ -183,6 +198,7 @@ func actionStories() []Story {
 	action := func(form admin.ActionForm, errs ...ui.FieldError) templ.Component {
 		return admin.ActionPage(admin.ActionView{
 			Shell: adminShell, List: "Operations", Operation: sampleOperations[4], Action: form, Errors: errs,
+			Order: sampleFacts,
 		})
 	}
 	threshold := refundForm
@@ -196,6 +212,7 @@ func actionStories() []Story {
 			ID: 47, At: storyNow, Actor: "Ada Lovelace", Role: "admin", Action: "check_status", Reason: hostileText,
 			Subject: "order 1042", OpKey: sampleOperations[3].Key, RequestID: "req_1",
 		},
+		Result: &sampleOperations[2], Links: []ui.Link{{Text: "Back to order 1042", URL: "/admin/orders/1042"}},
 		Changes: []admin.AuditChange{
 			{Name: "state", Before: "stuck", After: "pending"}, {Name: "due at", After: "2026-11-30T19:53:00+01:00"},
 		},

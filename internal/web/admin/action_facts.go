@@ -13,13 +13,15 @@ import (
 	views "shop/templates/admin"
 )
 
-// paymentActions are the actions on a successful charge that its order's page offers.
-var paymentActions = []actions.Name{actions.Ship, actions.Capture, actions.Void, actions.Refund}
+// orderActionNames are the actions on an operation that concern its order, and that the order's page offers.
+var orderActionNames = []actions.Name{
+	actions.Ship, actions.Capture, actions.Void, actions.Refund, actions.ResendReceipt,
+}
 
 // orderFacts returns what an operator must know about an order to decide on an action on one of its operations. It
 // returns the zero value for an action that concerns only the operation, such as Retry.
 func (a *Admin) orderFacts(ctx context.Context, op once.Operation, name actions.Name) (f views.OrderFacts, _ error) {
-	if op.SubjectType != orders.SubjectType || name != actions.ResendReceipt && !slices.Contains(paymentActions, name) {
+	if op.SubjectType != orders.SubjectType || !slices.Contains(orderActionNames, name) {
 		return f, nil
 	}
 	o, err := a.orderStatus(ctx, parseOrderNumber(op.SubjectID))

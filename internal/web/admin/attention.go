@@ -25,7 +25,7 @@ func (o overviewData) tasks() (tasks []views.Task) {
 	for _, r := range o.invariants.Report.Violated() {
 		tasks = append(tasks, views.Task{
 			Title: "Invariant violated: " + r.Title, Advice: "Compare the affected records with Stripe.",
-			URL: "#invariants",
+			URL: o.link("#invariants", "/admin#invariants"),
 		})
 	}
 	outage := o.invariants.AttemptedAt.Sub(o.invariants.FailingSince)
@@ -44,14 +44,22 @@ func (o overviewData) tasks() (tasks []views.Task) {
 			Advice: brief(r.Message) + " Last seen " + formatDuration(o.now.Sub(r.LastSeenAt)) + " ago.",
 		}
 		if order := r.OrderID(); order != 0 {
-			task.Title, task.URL = fmt.Sprintf("%s: order %d", task.Title, order), orderURL(order)
+			task.Title, task.URL = fmt.Sprintf("%s: order %d", task.Title, order), o.link(orderURL(order), "#payments")
 		}
 		tasks = append(tasks, task)
 	}
 	return append(tasks, o.countedTasks()...)
 }
 
-// countedTasks returns the tasks that show a count, without a cause, age or amount.
+// link chooses where a task leads: from the overview to a list, and from an order's page to the order's own records.
+func (o overviewData) link(fromOverview, fromOrder string) string {
+	if o.oneOrder {
+		return fromOrder
+	}
+	return fromOverview
+}
+
+// countedTasks returns the tasks that count something, and lead to a list of it.
 func (o overviewData) countedTasks() (tasks []views.Task) {
 	add := func(n int64, one, many, predicate, advice, link string) {
 		if n > 0 {
@@ -62,40 +70,48 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 
 	add(o.tooLate, "operation", "operations", "could not be abandoned in time",
 		"The effect had already happened. Open each operation to see what you can do about it.",
-		"/admin/operations?abandon=too_late")
+		o.link("/admin/operations?abandon=too_late", "#operations"))
 
 	e := o.exceptions
 	add(e.Disputes-e.Inquiries, "dispute needs", "disputes need", "a response",
-		"Submit evidence in Stripe before the deadline, or accept the dispute there.", "/admin/payments/disputes")
+		"Submit evidence in Stripe before the deadline, or accept the dispute there.",
+		o.link("/admin/payments/disputes", "#disputes"))
 	add(e.Inquiries, "inquiry needs", "inquiries need", "a response",
 		"No money has been taken. Respond in Stripe before the deadline, or it may become a chargeback.",
-		"/admin/payments/disputes")
+		o.link("/admin/payments/disputes", "#disputes"))
 	add(e.Reviews, "payment has", "payments have", "an unexpected amount",
 		"Compare the payment in Stripe with its order. Correct it there, or mark it as settled.",
-		"/admin/payments/reviews")
+		o.link("/admin/payments/reviews", "#reviews"))
 	add(e.Orphans, "payment has", "payments have", "no order",
 		"Find out who paid. Return the payment, or mark it as settled if they have the goods or were repaid. "+
 			adviceOrphanChargeback,
-		"/admin/payments/orphans")
+		o.link("/admin/payments/orphans", "#orphans"))
 	add(e.PendingRefunds-e.PendingOrphans, "refund has", "refunds have", "been pending for over a week",
-		advicePendingRefund, fmt.Sprintf("/admin/refunds?state=requested&after=%d", e.PendingCursor))
+		advicePendingRefund,
+		o.link(fmt.Sprintf("/admin/refunds?state=requested&after=%d", e.PendingCursor), "#refunds"))
 	add(e.PendingOrphans, "orphan payment has", "orphan payments have", "had a refund pending for over a week",
 		"Start with "+e.PendingOrphan+". "+advicePendingRefund, "/admin/webhooks?q="+e.PendingOrphan)
 	add(e.ExpiringAuthorizations, "authorization expires", "authorizations expire", "within two days",
-		"Capture or void the payment.", fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor))
+		"Capture or void the payment.",
+		o.link(fmt.Sprintf("/admin/payments?state=authorized&after=%d", e.ExpiringCursor), "#payments"))
 	add(e.OwedRefunds, "refund is", "refunds are", "owed",
-		"See why each refund failed, and follow its advice to pay the customer.", "/admin/payments/owed")
+		"See why each refund failed, and follow its advice to pay the customer.",
+		o.link("/admin/payments/owed", "#owed"))
+	if e.OwedRefunds == 1 && len(o.debts) == 1 { // save the operator a look at the list
+		t, d := &tasks[len(tasks)-1], o.debts[0]
+		t.Cause, t.Advice, t.Since, t.Amounts = brief(d.Cause), d.Advice(), d.Since, []money.Money{d.Amount}
+	}
 	add(int64(o.approvals), "request needs", "requests need", "approval",
-		"Approve or reject it before it expires.", "/admin/approvals")
+		"Approve or reject it before it expires.", o.link("/admin/approvals", "#approvals"))
 
 	if n := o.undeliveredWithin(time.Hour); n >= emailFailureSpike {
 		add(n, "email", "emails", "failed in the last hour", "Check the mail server, then resend.", "#undelivered")
 	}
 	add(o.backlog.Parked, "outbox message", "outbox messages", "could not be published",
-		"Fix the error shown on the message.", "/admin/outbox?status=parked")
+		"Fix the error shown on the message.", o.link("/admin/outbox?status=parked", "#messages"))
 	if o.backlog.Lag >= maxOutboxLag {
 		add(o.backlog.Pending-o.backlog.Parked, "outbox message is", "outbox messages are", "waiting for a relay",
-			"Check that a worker is running.", "/admin/outbox?status=pending")
+			"Check that a worker is running.", o.link("/admin/outbox?status=pending", "#messages"))
 	}
 	return tasks
 }

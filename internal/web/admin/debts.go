@@ -107,11 +107,7 @@ func settlementStateCell(s payments.Settlement) cell {
 }
 
 // addDebts adds what is still owed on an order, and its settlements.
-func (t *timeline) addDebts(ctx context.Context, orderID int64) error {
-	debts, err := payments.Debts(ctx, t.Pool, payments.ExceptionFilter{OrderID: orderID, Limit: maxPageSize})
-	if err != nil {
-		return err
-	}
+func (t *timeline) addDebts(debts []payments.Debt, settlements []payments.Settlement) {
 	for _, d := range debts {
 		t.add(timelineEntry{
 			At: d.Since, Category: "order", Type: "refund_owed", Note: d.Amount.Format(), Failed: true,
@@ -119,7 +115,6 @@ func (t *timeline) addDebts(ctx context.Context, orderID int64) error {
 		})
 	}
 
-	settlements, err := payments.Settlements(ctx, t.Pool, payments.ListFilter{OrderID: orderID, Limit: maxPageSize})
 	for _, s := range settlements {
 		e := timelineEntry{
 			At: s.SettledAt, Category: "operator", Type: "operator_action", Title: "Marked as settled",
@@ -132,5 +127,4 @@ func (t *timeline) addDebts(ctx context.Context, orderID int64) error {
 			t.add(e)
 		}
 	}
-	return err
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -125,6 +126,9 @@ func (r *listResult) embed(ctx context.Context, q query, lists ...listing) error
 		section.Heading, section.Lead = l.title, l.lead
 		if len(section.Table.Rows) > 0 {
 			section.Footer = l.foot(activeFilters(result.fields), result.next)
+		}
+		if result.next != "" {
+			section.Footer.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
 		}
 		r.stats, r.sections = append(r.stats, result.stats...), append(r.sections, section)
 	}

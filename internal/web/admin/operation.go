@@ -178,7 +178,7 @@ func (a *Admin) inspector(c *gin.Context) error {
 	return render(http.StatusOK)
 }
 
-// renderDetail renders the page of an order, message or receipt.
+// renderDetail renders the page of a message or receipt.
 func (a *Admin) renderDetail(c *gin.Context, v views.DetailView) (err error) {
 	if v.Now, err = postgres.Now(c.Request.Context(), a.Pool); err != nil {
 		return err

@@ -3,10 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
+	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -14,155 +14,191 @@ import (
 	"once"
 	"once/onceadmin"
 	"shop/internal/backoffice/actions"
+	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
 	"shop/internal/payments"
+	"shop/internal/platform/postgres"
+	"shop/internal/receipts"
+	"shop/internal/web/httpx"
 	views "shop/templates/admin"
-	"shop/templates/ui"
 )
 
+// order serves an order's page. From the top, it has the order's state, what needs attention, the actions, the items
+// and address, the timeline and the records.
 func (a *Admin) order(c *gin.Context) error {
 	ctx := c.Request.Context()
-	o, err := a.Orders.OrderByID(ctx, numericParam(c, "number"))
+	o, err := a.readOrder(ctx, numericParam(c, "number"))
 	if err != nil {
 		return err
 	}
-	status, err := a.orderStatus(ctx, o.ID)
-	if err != nil {
+
+	v := views.OrderView{
+		Now: o.now, Title: "Order " + o.SubjectID(), ID: o.PublicID, PlacedAt: o.PlacedAt,
+		Customer: cmp.Or(o.Name, "Erased"), Email: o.Email, Badges: o.badges(),
+		Stats:  []views.Stat{o.paymentStat(), o.refundStat(), o.shipmentStat(), o.receiptStat()},
+		CanAct: actorOf(c).Role.Covers(auth.Operator), Erase: eraseForm(o.Order, actorOf(c)),
+	}
+	if v.Tasks, err = a.orderTasks(ctx, o); err != nil {
 		return err
 	}
-	ops, err := onceadmin.NewQueries(a.Pool).BySubject(ctx, orders.SubjectType, o.SubjectID())
-	if err != nil {
+	if v.Actions, err = a.orderActions(ctx, o, actorOf(c)); err != nil {
 		return err
 	}
-	sections, err := a.orderSections(ctx, o, ops)
-	if err != nil {
-		return err
-	}
-	t, err := a.orderTimeline(ctx, o, ops)
-	if err != nil {
-		return err
-	}
-	ship, err := a.shipForms(c, o, ops)
-	if err != nil {
+	v.Items, v.Address = itemsOf(o.Order), addressOf(o.Order)
+	v.Waterfall, v.Timeline = o.timeline.waterfall(), o.timeline.sorted()
+	if v.Records, err = a.orderRecords(ctx, o); err != nil {
 		return err
 	}
 
 	if isAPI(c) {
-		body, nextPages := fieldsObject(orderFields(status)), object{}
-		for _, s := range sections {
-			body = append(body, member{s.Name, rowObjects(s.Table)})
-			if s.Footer.NextURL != "" {
-				nextPages = append(nextPages, member{s.Name, jsonURL(s.Footer.NextURL)})
+		return writeJSON(c, orderJSON(o, v))
+	}
+	v.Shell, v.JSONURL = a.shell(c), jsonURL(orderURL(o.ID))
+	return httpx.Render(c, http.StatusOK, views.OrderPage(v))
+}
+
+// orderData is what several parts of an order's page need.
+type orderData struct {
+	orderStatus
+	now         time.Time
+	ops         []once.Operation   // oldest first
+	payments    []payments.Payment // oldest first
+	debts       []payments.Debt
+	settlements []payments.Settlement
+	exceptions  payments.Exceptions
+	approvals   []actions.Approval // undecided
+	receipt     once.Key           // see receipts.ReceiptKey
+	timeline    *timeline
+}
+
+func (a *Admin) readOrder(ctx context.Context, number int64) (o orderData, err error) {
+	if o.orderStatus, err = a.orderStatus(ctx, number); err != nil {
+		return o, err
+	}
+	if o.now, err = postgres.Now(ctx, a.Pool); err != nil {
+		return o, err
+	}
+	if o.ops, err = onceadmin.NewQueries(a.Pool).BySubject(ctx, orders.SubjectType, o.SubjectID()); err != nil {
+		return o, err
+	}
+	all := payments.ListFilter{OrderID: o.ID, Limit: maxPageSize}
+	if o.payments, err = payments.ListPayments(ctx, a.Pool, all); err != nil {
+		return o, err
+	}
+	slices.Reverse(o.payments)
+	o.debts, err = payments.Debts(ctx, a.Pool, payments.ExceptionFilter{OrderID: o.ID, Limit: maxPageSize})
+	if err != nil {
+		return o, err
+	}
+	if o.settlements, err = payments.Settlements(ctx, a.Pool, all); err != nil {
+		return o, err
+	}
+	if o.exceptions, err = payments.OrderExceptions(ctx, a.Pool, o.Order); err != nil {
+		return o, err
+	}
+	if o.approvals, err = a.Actions.OrderApprovals(ctx, o.Order); err != nil {
+		return o, err
+	}
+	if o.receipt, err = receipts.ReceiptKey(o.Order, ""); err != nil {
+		return o, err
+	}
+	o.timeline, err = a.orderTimeline(ctx, o)
+	return o, err
+}
+
+// orderActions returns the forms of an order's payments and receipts, including those that are unavailable now.
+func (a *Admin) orderActions(ctx context.Context, o orderData, by auth.Actor) (forms []views.ActionForm, _ error) {
+	for _, p := range o.payments {
+		own, err := a.paymentForms(ctx, o, p, by)
+		if err != nil {
+			return nil, err
+		}
+		for _, form := range own {
+			if len(o.payments) > 1 && form.Name != string(actions.Ship) {
+				form.Label += " (" + describePayment(p) + ")"
+			}
+			forms = append(forms, form)
+		}
+	}
+	return forms, nil
+}
+
+// paymentForms returns the forms of a payment's debt, charge and receipt.
+func (a *Admin) paymentForms(
+	ctx context.Context, o orderData, p payments.Payment, by auth.Actor,
+) (forms []views.ActionForm, _ error) {
+	if slices.ContainsFunc(o.debts, func(d payments.Debt) bool { return d.Payment == p.PublicID }) {
+		action, _, err := a.Actions.DescribeSettle(ctx, p.ProviderRef, by)
+		if err != nil {
+			return nil, err
+		}
+		forms = append(forms, actionForm(intentURL(p.ProviderRef), action))
+	}
+	for _, op := range o.ops {
+		chargeID, _, _ := receipts.References(op)
+		isReceipt := p.IsInitial() && op.Key == o.receipt || chargeID == p.PublicID
+		if op.Key != p.OpKey && (!isReceipt || o.Erased()) {
+			continue
+		}
+		list, err := a.Actions.List(ctx, op, by)
+		if err != nil {
+			return nil, err
+		}
+		for _, action := range list {
+			if slices.Contains(orderActionNames, action.Name) {
+				forms = append(forms, actionForm(operationURL(op.Key), action))
 			}
 		}
-		return writeJSON(c, append(body, member{"more", nextPages}, member{"timeline", t.sorted()}))
 	}
-	v := views.DetailView{
-		Shell: a.shell(c), BackURL: "/admin/orders", Back: "Orders",
-		Title: "Order " + o.SubjectID(), Subject: o.Name, ID: o.PublicID, Badge: status.stateCell(),
-		Sections: sections, Timeline: t.sorted(), Waterfall: t.waterfall(),
-		Actions: append(ship, eraseForm(o, actorOf(c))),
-		Stats: []views.Stat{
-			{Label: "Total", Text: o.Total.Format()},
-			customerStat(o),
-			{Label: "Storefront", Text: "View order", URL: "/orders/" + o.PublicID},
-			{Label: "Placed", Text: formatDuration(time.Since(o.PlacedAt)) + " ago", Time: o.PlacedAt},
-		},
-	}
-	if slices.ContainsFunc(sections, func(s views.Section) bool { return s.Name == "owed" }) {
-		v.Stats = append(v.Stats, views.Stat{Label: "Refund", Text: "Still owed", URL: "#owed", Tone: ui.NoticeDanger})
-	}
-	return a.renderDetail(c, v)
+	return forms, nil
 }
 
-func customerStat(o orders.Order) views.Stat {
-	if o.Erased() {
-		return views.Stat{Label: "Customer", Text: "Erased"}
-	}
-	search := "/admin/orders?q=" + url.QueryEscape(o.Email)
-	return views.Stat{Label: "Customer", Text: o.Name, Note: o.Email, URL: search}
-}
-
-// orderSections returns the tables on an order's page. Exceptions, settlements and requests that await approval come
-// first, if there are any.
-func (a *Admin) orderSections(
-	ctx context.Context, o orders.Order, ops []once.Operation,
-) ([]views.Section, error) {
-	var r listResult
+// orderRecords returns the tables at the end of an order's page.
+func (a *Admin) orderRecords(ctx context.Context, o orderData) ([]views.Section, error) {
 	q := newQuery(url.Values{"order": {o.SubjectID()}}, pageSize)
-	if err := r.embed(ctx, q, a.exceptionLists()...); err != nil {
-		return nil, err
-	}
-	pending, err := a.Actions.OrderApprovals(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	r.sections = append(r.sections,
-		views.Section{Name: "approvals", Heading: "Awaiting approval", Table: tableOf(pending, approvalFields)})
-	r.sections = slices.DeleteFunc(r.sections, func(s views.Section) bool { return len(s.Table.Rows) == 0 })
+	var exceptions, lists listResult
+	exceptionsErr := exceptions.embed(ctx, q, a.exceptionLists()...)
+	replays, replaysErr := a.replayTable(ctx, slices.Concat(o.timeline.requests, o.ops))
+	captures, capturesErr := payments.Captures(ctx, a.Pool, o.ID)
+	operations, operationsErr := a.operationsSection(ctx, "Operations", o.ops)
+	listsErr := lists.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList())
 
-	operations, err := a.operationsSection(ctx, "Operations", ops)
-	if err != nil {
-		return nil, err
-	}
-	r.sections = append(r.sections,
-		views.Section{Name: "shipping", Heading: "Shipping", Table: tableOf([]orders.Order{o}, shippingFields)},
-		operations,
-		views.Section{Name: "lines", Heading: "Items", Table: tableOf(o.Lines, lineFields)})
-	if err := r.embed(ctx, q, a.paymentsList(), a.refundsList(), a.receiptsList(), a.outboxList()); err != nil {
-		return nil, err
-	}
-	refundRequested := slices.ContainsFunc(pending, func(a actions.Approval) bool { return a.Action == actions.Refund })
-	for i := range r.sections {
-		s := &r.sections[i]
-		s.Lead = ""
-		if s.Name == "refunds" && refundRequested {
-			s.Empty = "A refund awaits approval."
-		}
+	// Most orders have none of these, so they appear only if they have rows.
+	uncommon := append(exceptions.sections,
+		views.Section{Name: "approvals", Heading: "Awaiting approval", Table: tableOf(o.approvals, approvalFields)},
+		views.Section{Name: "replays", Heading: "Replays", Table: replays},
+		views.Section{Name: "captures", Heading: "Captures and voids", Table: tableOf(captures, captureFields)})
+	uncommon = slices.DeleteFunc(uncommon, func(s views.Section) bool { return len(s.Table.Rows) == 0 })
+
+	return slices.Concat(uncommon, []views.Section{operations}, lists.sections),
+		errors.Join(exceptionsErr, replaysErr, capturesErr, operationsErr, listsErr)
+}
+
+func orderJSON(o orderData, v views.OrderView) object {
+	body, nextPages := fieldsObject(orderFields(o.orderStatus)), object{}
+	for _, s := range v.Records {
+		body = append(body, member{s.Name, rowObjects(s.Table)})
 		if s.Footer.NextURL != "" {
-			s.Footer.Total = fmt.Sprintf("Showing the latest %d.", pageSize)
+			nextPages = append(nextPages, member{s.Name, jsonURL(s.Footer.NextURL)})
 		}
 	}
-
-	captures, err := payments.Captures(ctx, a.Pool, o.ID)
-	if len(captures) > 0 {
-		r.sections = append(r.sections,
-			views.Section{Name: "captures", Heading: "Captures and voids", Table: tableOf(captures, captureFields)})
-	}
-	return r.sections, err
+	return append(body, object{
+		{"shipping", rowObjects(tableOf([]orders.Order{o.Order}, shippingFields))},
+		{"lines", rowObjects(tableOf(o.Lines, lineFields))},
+		{"tasks", v.Tasks}, {"actions", actionsJSON(v.Actions)}, {"more", nextPages}, {"timeline", v.Timeline},
+	}...)
 }
 
 func lineFields(l orders.Line) []field {
 	return []field{
-		col("name", "Product", cell{Value: l.Name, Text: l.Name, Code: l.SKU}),
-		data("sku", l.SKU),
-		num("quantity", "Quantity", numberCell(int64(l.Quantity))),
-		num("unit_price", "Unit price", moneyCell(l.UnitPrice)),
-		num("total", "Total", moneyCell(l.Total)),
-		data("currency", l.Total.Currency),
+		data("name", l.Name), data("sku", l.SKU), data("quantity", l.Quantity),
+		data("unit_price", l.UnitPrice.Amount), data("total", l.Total.Amount), data("currency", l.Total.Currency),
 	}
-}
-
-// shipForms returns the Ship action of the order's successful charge, until the order has shipped.
-func (a *Admin) shipForms(c *gin.Context, o orders.Order, ops []once.Operation) ([]views.ActionForm, error) {
-	last, _, err := payments.LastCharge(c.Request.Context(), a.Pool, o.ID)
-	if err != nil {
-		return nil, err
-	}
-	for _, op := range ops {
-		if op.Key == last.OpKey && op.Succeeded() && o.Shipment.State != orders.Shipped {
-			action, err := a.Actions.Describe(c.Request.Context(), op, actions.Ship, actorOf(c))
-			return []views.ActionForm{actionForm(operationURL(op.Key), action)}, err
-		}
-	}
-	return nil, nil
 }
 
 func shippingFields(o orders.Order) []field {
 	return []field{
-		col("address", "Address", textCell(cmp.Or(strings.Join(o.Address.Lines(), ", "), "No address"))),
-		col("state", "State", badgeCell(cmp.Or(o.Shipment.State, "unshipped"))),
-		col("tracking", "Tracking", textCell(o.Shipment.Tracking.String())),
-		num("shipped_at", "Shipped", optionalAgeCell(o.Shipment.ShippedAt)),
+		data("address", addressOf(o)), data("state", cmp.Or(o.Shipment.State, "unshipped")),
+		data("tracking", o.Shipment.Tracking.String()), data("shipped_at", o.Shipment.ShippedAt),
 	}
 }

@@ -39,8 +39,10 @@ const (
 	tooLateWindow       = 24 * time.Hour   // an operation that it was too late to abandon is a task for this long
 )
 
-// overviewData is everything that the overview page shows.
+// overviewData is everything that the overview page shows. An order's page fills in only what tasks reads, with the
+// facts about that order, so that both pages give the same advice.
 type overviewData struct {
+	oneOrder    bool
 	now         time.Time
 	unfinished  map[once.State]int64
 	overdue     int64
@@ -52,6 +54,7 @@ type overviewData struct {
 	backlog     outbox.Backlog
 	health      payments.ProviderHealth
 	exceptions  payments.Exceptions
+	debts       []payments.Debt // needed only if there is exactly one
 	approvals   int
 	invariants  verify.Status
 	report      stats.Report
@@ -92,6 +95,11 @@ func (a *Admin) readOverview(ctx context.Context, r chartRange) (o overviewData,
 	}
 	if o.exceptions, err = payments.OpenExceptions(ctx, a.Pool); err != nil {
 		return o, err
+	}
+	if o.exceptions.OwedRefunds == 1 {
+		if o.debts, err = payments.Debts(ctx, a.Pool, payments.ExceptionFilter{Limit: 1}); err != nil {
+			return o, err
+		}
 	}
 	if o.approvals, err = a.Actions.CountPendingApprovals(ctx, 1000); err != nil {
 		return o, err

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"path"
 	"regexp"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/payments/stripe"
 	"shop/internal/platform/opstore"
+	views "shop/templates/admin"
 )
 
 func (a *Admin) replaysList() listing {
@@ -35,17 +37,22 @@ func (a *Admin) readReplays(ctx context.Context, q query) (listResult, error) {
 	if err != nil {
 		return listResult{}, err
 	}
-	rows := make([]replayRow, len(ops))
-	for i, op := range ops {
-		rows[i] = newReplayRow(op)
+	table, err := a.replayTable(ctx, ops)
+	return listResult{next: next, sections: oneSection("replays", table, "No replays yet.")}, err
+}
+
+// replayTable returns a row for each of ops that was replayed.
+func (a *Admin) replayTable(ctx context.Context, ops []once.Operation) (_ views.Table, err error) {
+	var rows []replayRow
+	for _, op := range ops {
+		if op.Replays > 0 {
+			rows = append(rows, newReplayRow(op))
+		}
 	}
-	if err := a.findReplayOrders(ctx, rows); err != nil {
-		return listResult{}, err
+	if len(rows) > 0 {
+		err = errors.Join(a.findReplayOrders(ctx, rows), a.findReplayTransfers(ctx, rows))
 	}
-	if err := a.findReplayTransfers(ctx, rows); err != nil {
-		return listResult{}, err
-	}
-	return listResult{next: next, sections: oneSection("replays", tableOf(rows, replayFields), "No replays yet.")}, nil
+	return tableOf(rows, replayFields), err
 }
 
 // replayRow is a replayed operation, with the order and the money that it is about.

@@ -55,7 +55,7 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	list := bob.get("/admin").href(`#tasks li:contains("1 refund is owed") a`)
 	refund := bob.get(list).want(200, "ada@example.com", "$9.00", "closed", "another way").href("a[href$='/refund']")
 	require.Equal(t, "9.00", bob.get(refund).want(200, "first pays what is owed", "another way").value("#amount"))
-	bob.get(page).want(200, "Still owed", "Owed refunds", "Refund owed")
+	bob.get(page).want(200, "$9.00 owed", "Owed refunds", "Refund owed")
 
 	path, form := bob.openForm(list, settleLink, "amount", "8.00")
 	f.newUser("vic", auth.Viewer).get(path).want(200, "operator role")

@@ -38,6 +38,8 @@ type timeline struct {
 	order     *orders.Order // nil if the subject is not an order
 	entries   []timelineEntry
 	histories []history
+	messages  []outbox.Entry   // of order
+	requests  []once.Operation // the stored HTTP requests that created messages
 }
 
 func (t *timeline) add(e timelineEntry) {
@@ -70,10 +72,10 @@ func (a *Admin) operationTimeline(ctx context.Context, key once.Key) (once.Opera
 }
 
 // orderTimeline returns the combined timeline of an order and its operations.
-func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []once.Operation) (*timeline, error) {
+func (a *Admin) orderTimeline(ctx context.Context, o orderData) (*timeline, error) {
 	t := &timeline{Admin: a}
 	seen := map[string]bool{}
-	for _, op := range ops {
+	for _, op := range o.ops {
 		own := &timeline{Admin: a}
 		if err := errors.Join(own.addEvents(ctx, op), own.addJobs(ctx, op.Key)); err != nil {
 			return nil, err
@@ -91,7 +93,8 @@ func (a *Admin) orderTimeline(ctx context.Context, o orders.Order, ops []once.Op
 			}
 		}
 	}
-	return t, errors.Join(t.addOrder(ctx, o), t.addDebts(ctx, o.ID))
+	t.addDebts(o.debts, o.settlements)
+	return t, t.addOrder(ctx, o.Order)
 }
 
 func nonEmpty(values ...string) []string {
@@ -164,6 +167,7 @@ func (t *timeline) addOrder(ctx context.Context, o orders.Order) error {
 	}
 
 	messages, err := outbox.NewQueries(t.Pool).BySubject(ctx, orders.SubjectType, o.SubjectID())
+	t.messages = messages
 	seen := map[string]bool{}
 	for _, m := range messages {
 		if m.RequestID != "" && !seen[m.RequestID] {
@@ -210,6 +214,7 @@ func (t *timeline) addRequest(ctx context.Context, m outbox.Entry) error {
 	}
 	if i := slices.IndexFunc(ops, storesRequest); i >= 0 {
 		op := ops[i]
+		t.requests = append(t.requests, op)
 		e.At, e.Title, e.URL = op.CreatedAt, operationLabel(op), operationURL(op.Key)
 		e.Note = decodeOrZero[oncehttp.Identity](op.Identity).Endpoint
 		e.Facts = []string{op.SubjectType + " " + op.SubjectID}

@@ -68,9 +68,9 @@ func startDashboard(t *testing.T) *dashboardServer {
 	})
 	mux.HandleFunc("GET /admin/orders/1", func(w http.ResponseWriter, r *http.Request) {
 		writePage(w, func(b *bytes.Buffer) error {
-			return admin.DetailPage(admin.DetailView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
+			return admin.OrderPage(admin.OrderView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
 				Title: "Order 1", ID: "ord_1",
-				Badge: admin.Cell{Text: d.state.Load().(string), Badge: true}}).Render(r.Context(), b)
+				Badges: []admin.Cell{{Text: d.state.Load().(string), Badge: true}}}).Render(r.Context(), b)
 		})
 	})
 	mux.HandleFunc("GET /admin/users", func(w http.ResponseWriter, r *http.Request) {
