@@ -170,9 +170,9 @@ func stuckAdvice(kind string, reason once.Reason) string {
 			return "Grant that permission in Stripe, then retry. To refund in Stripe instead, abandon it first."
 		}
 		return "Grant that permission in Stripe, then retry."
-	case payments.ReasonNotPaid:
-		return "Hold the parcel. Ship the order again if it is still authorized, once its owed refund is settled " +
-			"with 0, or once a request to refund, void or settle it is rejected. Otherwise abandon the shipment."
+	case payments.ReasonNotPaid: // the error, which is shown before the advice, names the cause and how to end it
+		return "Hold the parcel. Once that cause has ended, ship the order again. If it cannot end, abandon the " +
+			"shipment."
 	case payments.ReasonOutOfStock:
 		return "Hold the parcel. Restock and ship the order again, or refund it and abandon the shipment."
 	case payments.ReasonDisputed:
