@@ -48,7 +48,7 @@ func TestScenarios_ChargeOnce(t *testing.T) {
 			o := d.onlyOrder(t, email)
 			d.requirePaidOnce(t, o)
 			d.onlyEmail(t, o)
-			b.waitForElement(`a[href="` + d.charge(t, o).path() + `"]`)
+			b.waitForElement(`a[href="/admin/orders/` + o.Number + `#timeline"]`)
 		})
 	}
 

@@ -12,7 +12,8 @@ import (
 func TestDemo_FailedRefundCanBeSettled(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t)
-	b := d.operatorTab(t)
+	b := d.tab(t)
+	b.ignoreErrors(`status of 401`)
 	submit := func(reason string) {
 		b.fill("#amount", "18.00")
 		b.fill("#reason", reason)
@@ -28,6 +29,8 @@ func TestDemo_FailedRefundCanBeSettled(t *testing.T) {
 	o := d.onlyOrder(t, email)
 
 	b.click(`.summary a[href^="/admin/"]`)
+	b.click("#demo-sign-in")
+	b.waitForElement("#timeline:target .waterfall")
 	b.click(`a[href$="/actions/refund"]`)
 	b.click("[name=confirm]")
 	submit("arrived broken")

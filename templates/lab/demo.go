@@ -21,9 +21,9 @@ var SampleAddress = storefront.Address{
 // InboxLink returns the order page's link to the mail simulator.
 func InboxLink(url string) ui.Link { return ui.Link{Text: "Open demo inbox", URL: url} }
 
-// TimelineLink returns the order page's link to its charge in the dashboard.
-func TimelineLink(key string) ui.Link {
-	return ui.Link{Text: "View timeline in dashboard", URL: "/admin/operations/" + key}
+// TimelineLink returns the order page's link to its timeline in the dashboard.
+func TimelineLink(orderNumber string) ui.Link {
+	return ui.Link{Text: "View timeline in dashboard", URL: "/admin/orders/" + orderNumber + "#timeline"}
 }
 
 // BarLinks holds the destinations of the demo bar.

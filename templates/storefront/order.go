@@ -65,9 +65,9 @@ type OrderView struct {
 	EventsURL     string // server-sent events: "status" carries OrderStatus, "done" ends the stream
 	Notice        ui.Notice
 
-	ReceiptLink ui.Link // shown once the receipt is sent; set by a hook
-	ChargeLink  ui.Link // set by a hook
-	Scenario    *Panel  // nil unless one was chosen at checkout
+	ReceiptLink  ui.Link // shown once the receipt is sent; set by a hook
+	TimelineLink ui.Link // set by a hook
+	Scenario     *Panel  // nil unless one was chosen at checkout
 
 	RetryURL string // action of the retry form; empty hides it
 	Attempt  int    // posted back to deduplicate retries

@@ -116,7 +116,7 @@ func sampleOrder(step storefront.OrderStep, card storefront.CardView) storefront
 func orderStories(card storefront.CardView) (stories []Story) {
 	recovered := sampleOrder(storefront.StepReceiptSent, card)
 	scenario, _ := lab.FindScenario(lab.KillWorker)
-	recovered.ChargeLink, recovered.Scenario = lab.TimelineLink("9030bc76"), lab.ReportPanel(&lab.Report{
+	recovered.TimelineLink, recovered.Scenario = lab.TimelineLink("1042"), lab.ReportPanel(&lab.Report{
 		Scenario: scenario, Steps: takeoverSteps(), Counts: "1 killed worker, 1 charge, 1 receipt",
 	})
 	stories = append(stories, Story{"scenario", "Order", storefront.OrderPage(recovered)})

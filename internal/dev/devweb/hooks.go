@@ -22,7 +22,7 @@ func AddHooks(config *web.Config, inboxURL string, demo bool) {
 	config.Storefront.Order = func(order orders.Order, v *storefront.OrderView) {
 		v.ReceiptLink = lab.InboxLink(inboxURL)
 		if demo {
-			v.ChargeLink = lab.TimelineLink(string(payments.InitialChargeKey(order.PublicID, v.Attempt)))
+			v.TimelineLink = lab.TimelineLink(order.SubjectID())
 		}
 	}
 	if !demo {

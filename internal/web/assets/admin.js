@@ -51,6 +51,12 @@
     tick();
   });
 
+  // The server never sees a link's fragment, such as #timeline, so it cannot restore the fragment after sign-in.
+  // If the form's action has the fragment, the browser keeps it through the redirects.
+  for (const form of document.querySelectorAll('form[action^="/admin/sign-in"]')) {
+    form.setAttribute("action", form.getAttribute("action") + location.hash);
+  }
+
   // Lock a submitted form for ten seconds. This is only a convenience: the server also deduplicates submissions.
   const unlock = (form) => {
     delete form.dataset.submitted;
