@@ -120,20 +120,20 @@ func (b *tab) audit(name string) {
 	}
 }
 
-// violations checks the open page at three widths and in both color schemes.
+// violations checks the open page at four widths and in both color schemes.
 func (b *tab) violations() (all []string) {
 	b.t.Helper()
 	b.exec(axeScript + ";" + auditScript)
 	for _, view := range []struct {
 		width  int64
 		scheme string
-	}{{1280, "dark"}, {768, "light"}, {390, "light"}} {
+	}{{1280, "dark"}, {1024, "light"}, {768, "light"}, {390, "light"}} {
 		b.do(chromedp.EmulateViewport(view.width, 900))
 		devtools(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: view.scheme}},
 		})
 		found := evaluate[[]string](b, "audit.layout()")
-		if view.width != 768 { // once per color scheme
+		if view.width == 1280 || view.width == 390 { // once per color scheme
 			found = append(found, b.colorViolations()...)
 		}
 		for _, violation := range found {

@@ -23,6 +23,7 @@ window.audit = (() => {
     }
     check("table-overflow", "table", (e) =>
       box(e).right > box(e.parentElement).right + 1 && getComputedStyle(e.parentElement).overflowX === "visible");
+    check("unreachable-table", ".table-box", (e) => e.scrollWidth > e.clientWidth && e.tabIndex < 0);
     check("link-overflow", "nav [aria-current]", (e) => e.scrollWidth > e.clientWidth);
     check("second-h1", "h1", (_, i) => i > 0);
     check("unnamed-table", "table:not([aria-label], [aria-labelledby], [role=presentation])", (e) => !e.caption);

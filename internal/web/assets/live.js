@@ -16,6 +16,7 @@
   const selectorFor = (element) => {
     if (element.id) return `#${CSS.escape(element.id)}`;
     if (element.matches("a[href]")) return `a[href="${CSS.escape(element.getAttribute("href"))}"]`;
+    if (element.matches(".table-box")) return `.table-box[aria-label="${CSS.escape(element.ariaLabel)}"]`;
     if (element.matches("summary") && element.parentElement.id) {
       return `#${CSS.escape(element.parentElement.id)} > summary`;
     }
