@@ -104,7 +104,7 @@ func TestDashboardOverview_DrawsCharts(t *testing.T) {
 	d.aggregate()
 
 	doc := d.open("/admin?range=24h")
-	require.Regexp(t, `1 order placed.*1 order paid`, doc.Find(".funnel").Text())
+	require.Regexp(t, `^Orders placed\s*1\s*Orders paid\s*1[^%]*$`, doc.Find(".list > .stats").Text())
 	require.Equal(t, 2, doc.Find("figure.chart").Length())
 	throughput := doc.Find("figure.chart").First()
 	require.Equal(t, 5, throughput.Find(".chart-x time[datetime]").Length())

@@ -21,7 +21,7 @@ type OverviewView struct {
 	CheckedAt   time.Time // zero until the first invariant check finishes
 	CheckNote   string    // check interval and last error
 	Ranges      []RangeLink
-	Funnel      []FunnelStep
+	Totals      []Stat // of the selected range
 	Charts      []Chart
 	Processes   Section // Stripe request statistics by process
 	JSONURL     string
@@ -85,14 +85,6 @@ type Violation struct{ Subject, URL, Detail string }
 type RangeLink struct {
 	Label, URL string
 	Current    bool
-}
-
-// FunnelStep counts the orders that reached a stage.
-type FunnelStep struct {
-	Label string
-	Count int64
-	Share int // percentage of the first step, at most 100
-	Note  string
 }
 
 // Chart is a time series chart with an equivalent table.

@@ -102,7 +102,7 @@ func overviewStories() []Story {
 		Stats:      []admin.Stat{{Label: "Running", Text: "12"}, {Label: "Outbox", Text: "2", Note: "pending"}},
 		Invariants: []admin.InvariantView{{Title: invariant, State: "holds", Checked: "480 checked"}},
 		Ranges:     []admin.RangeLink{{Label: "1 hour", Current: true}, {Label: "7 days", URL: "?range=7d"}},
-		Funnel:     []admin.FunnelStep{{Label: "orders placed", Count: 480, Share: 100}},
+		Totals:     []admin.Stat{{Label: "Orders placed", Text: "480"}},
 		Processes:  admin.Section{Name: "processes", Heading: "Workers", Empty: "No workers."},
 		Charts: []admin.Chart{{ID: "to-paid", Title: "Time to payment", Empty: true}, {
 			Zone: "UTC",

@@ -34,6 +34,7 @@ var chartRanges = []chartRange{
 type chart struct {
 	id, title string
 	format    func(int64) string
+	axisMax   func(largest int64) int64
 	lines     []chartLine
 }
 
@@ -48,7 +49,9 @@ func overviewCharts(r stats.Report, zone *time.Location) []views.Chart {
 }
 
 func throughputChart(step time.Duration) chart {
-	c := chart{id: "throughput", title: "Throughput per " + formatDuration(step), format: ui.Thousands}
+	c := chart{
+		id: "throughput", title: "Throughput per " + formatDuration(step), format: ui.Thousands, axisMax: axisMax,
+	}
 	count := func(h *stats.Histogram) int64 { return h.Count }
 	for _, series := range []stats.Series{stats.Placed, stats.Paid, stats.Receipts} {
 		c.lines = append(c.lines, chartLine{string(series), string(series), series, count})
@@ -57,7 +60,7 @@ func throughputChart(step time.Duration) chart {
 }
 
 func timeToPaymentChart() chart {
-	c := chart{id: "to-paid", title: "Time to payment", format: formatLatency}
+	c := chart{id: "to-paid", title: "Time to payment", format: formatLatency, axisMax: latencyAxisMax}
 	for _, percent := range percentiles {
 		label := fmt.Sprintf("p%d", percent)
 		c.lines = append(c.lines, chartLine{label + "_ms", label, stats.Paid, func(h *stats.Histogram) int64 {
@@ -95,7 +98,7 @@ func (c chart) draw(r stats.Report, zone *time.Location) views.Chart {
 		v.Buckets = append(v.Buckets, views.ChartBucket{X: left, Width: right - left, At: at, Text: tooltip})
 		v.Table.Rows = append(v.Table.Rows, row)
 	}
-	yMax := axisMax(largest)
+	yMax := c.axisMax(largest)
 
 	v.Table.Columns = []views.Column{{Name: "from", Label: "Time"}}
 	for i, line := range c.lines {
@@ -150,20 +153,29 @@ func axisMax(value int64) int64 {
 	}
 }
 
-// funnel shows how many orders were placed, paid and sent a receipt.
-func funnel(r stats.Report) []views.FunnelStep {
-	placed, paid, sent := r.Total[stats.Placed].Count, r.Total[stats.Paid].Count, r.Total[stats.Receipts].Count
-	step := func(n int64, one, many string, previous int64, previousLabel string) views.FunnelStep {
-		share := min(n*100/max(placed, 1), 100)
-		s := views.FunnelStep{Label: ui.Plural(n, one, many), Count: n, Share: int(share)}
-		if previous > 0 {
-			s.Note = formatPercent(n*1000/previous) + " of " + previousLabel
-		}
-		return s
+// latencyAxisMax is axisMax for milliseconds. A label shows only whole units, so the step between gridlines is one
+// whose first four multiples are all shown exactly.
+func latencyAxisMax(ms int64) int64 {
+	const second, minute, hour, day = 1000, 60_000, 3_600_000, 86_400_000
+	if ms <= 40*second {
+		return axisMax(ms)
 	}
-	return []views.FunnelStep{
-		step(placed, "order placed", "orders placed", 0, ""),
-		step(paid, "order paid", "orders paid", placed, "placed orders"),
-		step(sent, "receipt sent", "receipts sent", paid, "paid orders"),
+	for _, step := range []int64{
+		15 * second, minute, 2 * minute, 5 * minute, 15 * minute, hour, 2 * hour, 6 * hour, 12 * hour,
+	} {
+		if ms <= 4*step {
+			return 4 * step
+		}
+	}
+	return axisMax((ms+day-1)/day) * day
+}
+
+// periodTotals counts what happened in the charts' period. The counts are not shares of each other: an order can be
+// placed before the period and paid during it.
+func periodTotals(r stats.Report) []views.Stat {
+	return []views.Stat{
+		{Label: "Orders placed", Text: ui.Thousands(r.Total[stats.Placed].Count)},
+		{Label: "Orders paid", Text: ui.Thousands(r.Total[stats.Paid].Count)},
+		{Label: "Receipts sent", Text: ui.Thousands(r.Total[stats.Receipts].Count)},
 	}
 }

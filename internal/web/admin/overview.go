@@ -132,7 +132,7 @@ func (a *Admin) overview(c *gin.Context) error {
 		Shell: a.shell(c), Now: o.now, Health: o.banner(), Stats: o.figures(),
 		Tasks: o.tasks(), CanAct: actorOf(c).Role.Covers(auth.Operator), Undelivered: o.emailSection(),
 		CheckedAt: o.invariants.Report.CheckedAt, CheckNote: invariantsNote(o.invariants),
-		Invariants: a.invariantRows(o.invariants.Report), Funnel: funnel(o.report),
+		Invariants: a.invariantRows(o.invariants.Report), Totals: periodTotals(o.report),
 		Charts: overviewCharts(o.report, ui.Zone(c.Request.Context())),
 		Processes: views.Section{
 			Name: "processes", Heading: "Stripe health by worker", Table: tableOf(o.health.Processes, healthFields),

@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +76,22 @@ func TestChangedFields_FormatsAmounts(t *testing.T) {
 			got = append(got, change.After)
 		}
 		require.Equal(t, want, got)
+	}
+}
+
+func TestLatencyAxis_LabelsEveryGridlineExactly(t *testing.T) {
+	t.Parallel()
+	units := map[string]float64{"ms": 1, "s": 1e3, "min": 60e3, "h": 3600e3, "d": 86400e3}
+	c := timeToPaymentChart()
+	for largest := int64(0); largest < 30*86400e3; largest += 1 + largest/20 {
+		top := c.axisMax(largest)
+		require.GreaterOrEqual(t, top, largest)
+		for line := range int64(5) {
+			number, unit, _ := strings.Cut(c.format(top*line/4), " ")
+			shown, err := strconv.ParseFloat(number, 64)
+			require.NoError(t, err)
+			require.InDelta(t, top*line/4, shown*units[unit], 0.01, "line %d for %d ms", line, largest)
+		}
 	}
 }
 
