@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"time"
 
@@ -25,6 +27,14 @@ type TimelineEntry struct {
 	Detail   string    `json:"-"`               // Data, formatted for display
 
 	Data json.RawMessage `json:"detail,omitempty"`
+
+	group string // set by keyEvents: what the entries that this one stands for have in common
+}
+
+// liveKey identifies one of the entry's expandable parts across live updates, which can add entries anywhere.
+func (e TimelineEntry) liveKey(part string) string {
+	identity := cmp.Or(e.group, fmt.Sprint(e.At.UnixMicro(), e.Type, e.Note, e.URL, e.Facts, e.Detail))
+	return fmt.Sprintf("%s-%x", part, crc32.ChecksumIEEE([]byte(identity)))
 }
 
 // isPrimary reports whether the event belongs to the operation itself.
@@ -70,7 +80,7 @@ func keyEvents(entries []TimelineEntry) (key []TimelineEntry) {
 		}
 	}
 	for i, e := range key {
-		key[i].Detail = ""
+		key[i].Detail, key[i].group = "", fmt.Sprint(id(e))
 		if n := counts[id(e)]; n > 1 {
 			key[i].Title += fmt.Sprintf(" (%d times)", n)
 		}

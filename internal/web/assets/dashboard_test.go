@@ -67,9 +67,16 @@ func startDashboard(t *testing.T) *dashboardServer {
 		writePage(w, func(b *bytes.Buffer) error { return admin.ApprovalPage(v).Render(r.Context(), b) })
 	})
 	mux.HandleFunc("GET /admin/orders/1", func(w http.ResponseWriter, r *http.Request) {
+		event := func(second int64, title string) admin.TimelineEntry {
+			return admin.TimelineEntry{At: time.Unix(second, 0), Type: "waiting", Title: title, Error: title}
+		}
+		events := []admin.TimelineEntry{event(2, "retried")}
+		if d.state.Load() == "paid" {
+			events = []admin.TimelineEntry{event(1, "earlier"), events[0], event(3, "retried")}
+		}
 		writePage(w, func(b *bytes.Buffer) error {
 			return admin.OrderPage(admin.OrderView{Shell: admin.Shell{SignedIn: true, EventsURL: "/events"},
-				Title: "Order 1", ID: "ord_1",
+				Title: "Order 1", ID: "ord_1", Timeline: events,
 				Badges: []admin.Cell{{Text: d.state.Load().(string), Badge: true}}}).Render(r.Context(), b)
 		})
 	})
@@ -147,6 +154,18 @@ func TestDashboard_UpdatesHeader(t *testing.T) {
 	waitFor(t, ctx, `document.querySelector(".admin-head .badge").textContent.includes("paid")`)
 	require.Equal(t, "false", eval(t, ctx, `document.querySelector(".admin-head button[data-copy]").hidden`),
 		"the copy button must stay visible")
+}
+
+func TestDashboard_UpdatesKeepEventDetailsOpen(t *testing.T) {
+	t.Parallel()
+	d := startDashboard(t)
+	ctx := open(t, d.URL+"/admin/orders/1")
+	const details = `[...document.querySelectorAll(".event-detail")]`
+	eval(t, ctx, details+`.forEach((d) => (d.open = true)), `+details+`[0].firstElementChild.focus(), ""`)
+	d.change(t, "paid")
+	waitFor(t, ctx, details+`.length === 5`) // two key events, and then all three events
+	require.Equal(t, "false,true,false,true,false", eval(t, ctx, details+`.map((d) => d.open).join()`))
+	require.Equal(t, "1", eval(t, ctx, details+`.indexOf(document.activeElement.parentElement)`))
 }
 
 func TestDashboard_ShowsStaleNotice(t *testing.T) {

@@ -12,14 +12,14 @@
   let stream = null, lastAttempt = Date.now(), refreshTimer = null;
   let inFlight = false, needsRefresh = false, stopped = false;
 
-  // Returns a selector for restoring focus after the element is replaced.
+  // Returns a selector that finds an element again after it is replaced. In a live region, every details element
+  // needs an id or a data-key.
   const selectorFor = (element) => {
     if (element.id) return `#${CSS.escape(element.id)}`;
+    if (element.dataset.key) return `[data-key="${CSS.escape(element.dataset.key)}"]`;
     if (element.matches("a[href]")) return `a[href="${CSS.escape(element.getAttribute("href"))}"]`;
     if (element.matches(".table-box")) return `.table-box[aria-label="${CSS.escape(element.ariaLabel)}"]`;
-    if (element.matches("summary") && element.parentElement.id) {
-      return `#${CSS.escape(element.parentElement.id)} > summary`;
-    }
+    if (element.matches("summary")) return `${selectorFor(element.parentElement)} > summary`;
     return "";
   };
 
@@ -39,14 +39,11 @@
       old.dataset.rendered = region.innerHTML;
 
       // Preserve expanded sections, focus and scroll positions.
-      const open = [...old.querySelectorAll("details")].map((d) => d.open);
-      const openIDs = [...old.querySelectorAll("details[id][open]")].map((d) => d.id);
+      const open = new Map([...old.querySelectorAll("details")].map((d) => [selectorFor(d), d.open]));
       const focus = old.contains(document.activeElement) ? selectorFor(document.activeElement) : "";
       const scrolled = [...old.querySelectorAll(".table-box, pre")].map((e) => [e.scrollLeft, e.scrollTop]);
       old.replaceChildren(...document.importNode(region, true).childNodes);
-      const details = old.querySelectorAll("details");
-      if (details.length === open.length) details.forEach((d, i) => (d.open = open[i]));
-      else details.forEach((d) => (d.open ||= openIDs.includes(d.id)));
+      old.querySelectorAll("details").forEach((d) => (d.open = open.get(selectorFor(d)) ?? d.open));
       old.querySelectorAll(".table-box, pre").forEach((e, i) => {
         if (scrolled[i]) [e.scrollLeft, e.scrollTop] = scrolled[i];
       });
