@@ -5,6 +5,7 @@ package e2e
 import (
 	"testing"
 
+	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 )
 
@@ -43,6 +44,24 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 	b.click("#demo-sign-in")
 	b.waitForElement("#bar-search")
 
+	b.openOrderOf("pat.helland@sample.example")
+	require.Contains(t, b.property(".stats", "innerText"), "Checkout submitted 6 times. Charged once.")
+	b.click(`a[href$="/actions/resend_receipt"]`)
+	b.waitForElement("#recipient")
+	require.Contains(t, b.property(".action-form", "innerText"), "pat.helland@sample.example")
+
+	// A customer asks where his refund is. His order must lead to the stuck refund, and not to a second one.
+	d.waitForRow(t, `operations WHERE state = 'stuck' AND kind = 'refund'`)
+	b.do(chromedp.EmulateViewport(1280, 800))
+	b.openOrderOf("jim.gray@sample.example")
+	require.Contains(t, b.property(".admin-head", "innerText"), "refund stuck")
+	require.Regexp(t, `(?s)Grant that permission.*\$64\.50`, b.property("#tasks", "innerText"))
+	require.True(t, evaluate[bool](b, element(".actions")+".getBoundingClientRect().bottom < innerHeight"))
+	require.True(t, evaluate[bool](b, "!"+element(`a[href$="/actions/refund"]`)))
+	b.open(b.property("#payments tbody a", "pathname") + "/actions/refund")
+	require.Contains(t, b.property("main", "innerText"), "A refund of $64.50 is stuck")
+
+	customers := map[string]string{"permission_denied": "jim.gray", "possibly_delivered": "radia.perlman"}
 	remedies := map[string]string{"permission_denied": "retry", "possibly_delivered": "mark_as_delivered"}
 	for reason, action := range remedies {
 		const stuck = `operations WHERE state = 'stuck' AND reason = $1`
@@ -53,7 +72,9 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 			b.click("button[name=id]") // Grant permission
 			b.waitUntil(`document.querySelector("#h-state") && !document.querySelector("button[name=id]")`)
 		}
-		b.open("/admin/operations/" + key)
+		b.openOrderOf(customers[reason] + "@sample.example")
+		b.click("#tasks a")
+		b.waitForPath("/admin/operations/" + key)
 		require.Contains(t, b.property(".next", "innerText"), "In this demo")
 		b.click(`a[href$="/actions/` + action + `"]`)
 		b.fill("#reason", "checked")
@@ -66,6 +87,8 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 	}
 	d.requireInvariants(t)
 	require.Zero(t, d.count(t, `refunds WHERE state <> 'succeeded'`))
+	b.openOrderOf("jim.gray@sample.example")
+	require.Contains(t, b.property(".stats", "innerText"), "$64.50 refunded")
 
 	b.open("about:blank")
 	require.NoError(t, d.stop())
@@ -73,4 +96,14 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 	d.paidOrder(t)
 	require.NotContains(t, d.output(), "sample orders")
 	require.Equal(t, orders+1, d.count(t, "orders"))
+}
+
+// openOrderOf finds a customer's order with the dashboard's search box.
+func (b *tab) openOrderOf(email string) {
+	b.t.Helper()
+	b.open("/admin")
+	b.fill("#bar-search", email)
+	b.exec(element("#bar-search") + ".form.requestSubmit()")
+	b.click("#orders tbody a")
+	b.waitForElement("#timeline")
 }
