@@ -79,8 +79,7 @@ const selectRefunds = `
 			AS stuck,
 		r.state = 'failed' AND (SELECT outcome = 'canceled' FROM once_operations WHERE op_key = r.op_key) IS TRUE
 			AS abandoned,
-		(coalesce((SELECT amount FROM debts WHERE payment_id = p.id AND ` + isUnpaidRefund + `), 0), r.currency)
-			AS owed,
+		(SELECT true FROM debts WHERE payment_id = p.id) IS TRUE AS payment_owes,
 		r.payment_id, p.public_id AS payment, p.provider_ref AS payment_intent,
 		coalesce(r.op_key, '') AS op_key, coalesce(r.provider_ref, '') AS provider_ref,
 		(r.amount, r.currency) AS amount, r.state, r.reason, r.requested_by,

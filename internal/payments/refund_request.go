@@ -57,9 +57,7 @@ type Refund struct {
 	Overdue        bool       // it is an ExceptionPendingRefund
 	Stuck          bool       // its operation has stopped, and needs an operator
 	Abandoned      bool       // an operator has ended its operation; State is then StateFailed
-	// Owed is the Debt of the refund's payment, which can include other failed refunds. It is zero unless this refund
-	// was refused or has failed.
-	Owed money.Money
+	PaymentOwes    bool       // its payment has a Debt, which may stem from another refund
 }
 
 // pendingInStripe reports whether r was created in Stripe and has not ended. No operation follows it, so a sync must.

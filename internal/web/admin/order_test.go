@@ -129,7 +129,7 @@ func TestPages_ShowThatASuccessfulRefundHasSinceFailed(t *testing.T) {
 	f := newFixture(t)
 	ada, order := f.newUser("ada", auth.Operator), f.owed(3600)
 	search := ada.get("/admin/operations?q=" + order.Email)
-	require.Equal(t, []string{"refund owed", "held", "failed still owed"}, search.texts("main .badge-danger"))
+	require.Equal(t, []string{"refund owed", "held", "failed"}, search.texts("main .badge-danger"))
 	require.Equal(t, []string{"paid", "refund owed", "held"},
 		ada.get("/admin/orders?shipment=unshipped").texts("main .badge"))
 	require.Equal(t, []string{"paid", "refund owed", "shipment held"},
@@ -137,7 +137,7 @@ func TestPages_ShowThatASuccessfulRefundHasSinceFailed(t *testing.T) {
 
 	refund := search.href("#operations a:contains(Refund)")
 	page := ada.get(refund).want(200, "did not reach the customer", "is owed $36.00", "another way")
-	require.Equal(t, []string{"failed still owed"}, page.texts(".admin-head .badge-danger"))
+	require.Equal(t, []string{"failed"}, page.texts(".admin-head .badge-danger"))
 	require.Subset(t, ada.json(refund), map[string]any{"state": "done", "outcome": "succeeded"})
 
 	_, err := f.Settle(f.IntentID(order), 3600)

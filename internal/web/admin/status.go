@@ -71,7 +71,7 @@ func (a *Admin) orderStatus(ctx context.Context, number int64) (orderStatus, err
 func (o orderStatus) stateCell() cell {
 	c := withNote(badgeCell(string(o.State)), o.Reason)
 	stuck := slices.ContainsFunc(o.refunds, func(r payments.Refund) bool { return r.Stuck })
-	owed := slices.ContainsFunc(o.refunds, func(r payments.Refund) bool { return r.Owed.Amount > 0 })
+	owed := slices.ContainsFunc(o.refunds, func(r payments.Refund) bool { return r.PaymentOwes })
 	switch {
 	case stuck && owed:
 		c.Note, c.NoteTone = "refund stuck, refund owed", ui.NoticeDanger
@@ -121,7 +121,8 @@ func (o orderStatus) badges() []cell {
 	return []cell{o.stateCell(), shipment}
 }
 
-// refundStateCell shows a refund's present state, and why it failed if it did.
+// refundStateCell shows a refund's present state, and why it failed if it did. It does not say whether the refund is
+// owed: a debt belongs to the payment, and this refund may already have been made up for.
 func refundStateCell(r payments.Refund) cell {
 	c := withNote(badgeCell(r.State), r.FailureMessage)
 	switch {
@@ -131,8 +132,6 @@ func refundStateCell(r payments.Refund) cell {
 		c.Note = "pending in Stripe for over a week"
 	case r.Canceled(), r.Abandoned:
 		c.Text, c.Tone = "canceled", ""
-	case r.Owed.Amount > 0:
-		c.Extra = "still owed"
 	}
 	return c
 }
@@ -140,7 +139,7 @@ func refundStateCell(r payments.Refund) cell {
 // operationStatus is an operation with what has since become of its effect.
 type operationStatus struct {
 	once.Operation
-	// failedRefund is the operation's refund if that did not reach the customer, unless an operator abandoned it.
+	// failedRefund is set for a refund that did not reach the customer, unless an operator abandoned it.
 	failedRefund *payments.Refund
 }
 
