@@ -70,10 +70,12 @@ var Unshipped = orders.Condition(`shipped_at IS NULL AND state IN ('authorized',
 	AND (state = 'authorized' OR NOT ` + fullyRefunded("orders.id", refundScope{pending: true}) + `)
 	AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`)
 
-// OnHold selects the Unshipped orders that cannot ship because they are owed in full, or because of a request that
-// awaits approval. It is [CheckNoPendingRequest] and [CheckNotRefunded] for a list.
-var OnHold = Unshipped + orders.Condition(` AND (true IN (`+pendingRequestColumns("orders.id")+`)
-	OR state = 'paid' AND `+fullyRefunded("orders.id", refundScope{pending: true, owed: true, unapproved: true})+`)`)
+// OnHold selects the orders that [CheckNoPendingRequest] or [CheckNotRefunded] keeps from shipping, except those whose
+// money has already gone back in full.
+var OnHold = orders.Condition(`shipped_at IS NULL
+	AND (state = 'authorized' OR state = 'paid' AND NOT ` + fullyRefunded("orders.id", refundScope{}) + `)
+	AND (true IN (` + pendingRequestColumns("orders.id") + `)
+	OR state = 'paid' AND ` + fullyRefunded("orders.id", refundScope{pending: true, owed: true, unapproved: true}) + `)`)
 
 // syncStock makes a paid order that has not shipped hold its stock unless it is fully refunded or has lost a dispute.
 // Call it after each change to its payments, refunds or disputes.

@@ -33,9 +33,11 @@ func (o orderData) paymentStat() views.Stat {
 	settledOrphan := slices.ContainsFunc(o.settlements, func(s payments.Settlement) bool { return s.Orphan })
 	switch {
 	case o.exceptions.Orphans+o.exceptions.Reviews > 0 || settledOrphan:
-		s.Note, s.Tone = "Stripe has another payment or amount.", ui.NoticeWarn
+		s.Note, s.Tone = "Stripe's records differ from the order's. See below.", ui.NoticeWarn
+	case len(o.payments) == 0 && o.State == orders.Placed:
+		s.Text, s.Note = "In progress", "The card may already have been charged "+s.Text+"."
 	case len(o.payments) == 0:
-		s.Note = "No payment is recorded."
+		s.Text, s.Note = "Unpaid", "No payment of "+s.Text+" is recorded."
 	case len(o.payments) > 1:
 		var each []string
 		for _, p := range o.payments {
@@ -45,7 +47,7 @@ func (o orderData) paymentStat() views.Stat {
 	case o.payments[0].State == payments.PaymentAuthorized:
 		s.Note = "Authorized once, and not captured yet."
 	case o.payments[0].State == payments.PaymentCanceled:
-		s.Note = "The authorization was voided or has expired."
+		s.Text, s.Note = "Released", "The authorization of "+s.Text+" was voided or has expired."
 	case o.payments[0].Amount != o.Total:
 		s.Text, s.Note = o.payments[0].Amount.Format()+" of "+s.Text, "Charged once."
 	default:
@@ -84,6 +86,11 @@ func (o orderData) refundStat() views.Stat {
 	for _, p := range o.payments {
 		totals["repaid outside Stripe"] += p.Repaid.Amount
 	}
+	for _, d := range o.disputes {
+		if d.HasTakenFunds() && d.Amount.Currency == o.Total.Currency {
+			totals["charged back"] += d.Amount.Amount
+		}
+	}
 	for _, request := range o.approvals {
 		if request.Action == actions.Refund {
 			totals["awaiting approval"] += request.Amount
@@ -92,7 +99,7 @@ func (o orderData) refundStat() views.Stat {
 
 	var parts []string
 	for _, state := range []string{
-		"stuck", "owed", "awaiting approval", "pending", "refunded", "repaid outside Stripe",
+		"stuck", "owed", "awaiting approval", "pending", "refunded", "repaid outside Stripe", "charged back",
 	} {
 		if total := (money.Money{Amount: totals[state], Currency: o.Total.Currency}); total.Amount > 0 {
 			parts = append(parts, total.Format()+" "+state)
@@ -110,6 +117,9 @@ func (o orderData) refundStat() views.Stat {
 
 func (o orderData) shipmentStat() views.Stat {
 	state := o.shipmentCell()
+	if state.Text == "" && o.undone() {
+		state.Text = "will not ship"
+	}
 	return views.Stat{
 		Label: "Shipment", Text: ui.Label(cmp.Or(state.Text, "not shipped")), Tone: state.Tone,
 		Note: o.Shipment.Tracking.String(), Time: deref(o.Shipment.ShippedAt),

@@ -164,3 +164,21 @@ func TestOrders_ShowWhetherTheShipmentIsHeldOrDone(t *testing.T) {
 	ada.post(operationPage(shipment)+"/actions/abandon", newForm("outcome", "canceled")).want(303)
 	require.Equal(t, "abandoned", ada.get("/admin/orders").texts(column)[1])
 }
+
+func TestOrderPage_SaysWhereTheMoneyIs(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, lost, refunding := f.newUser("ada", auth.Operator), f.Paid(), f.Paid()
+	unknown, charge := f.Place("pm_card_visa")
+	f.LoseResponse(charge, "POST /v1/payment_intents/{id}/confirm")
+	ada.get(orderPage(unknown)).want(200, "may already have been charged $36.00")
+
+	f.SetDispute(f.IntentID(lost), "lost", 0)
+	f.Notify("charge.dispute.closed", f.IntentID(lost))
+	ada.get(orderPage(lost)).want(200, "$36.00 charged back", "Will not ship")
+
+	refund := f.RequestRefund(refunding, "rfd_1", 3600)
+	ada.get(orderPage(refunding)).want(200, "$36.00 pending", "shipment held")
+	f.Succeed(refund)
+	ada.get(orderPage(refunding)).want(200, "$36.00 refunded", "Will not ship")
+}

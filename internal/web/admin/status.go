@@ -94,7 +94,13 @@ func (o orderStatus) shipmentHeld() bool {
 	if o.Shipment.State == orders.Shipped || o.shipmentAbandoned {
 		return false
 	}
-	return o.onHold || o.Shipment.State == orders.ShipmentFailed || o.disputes.CheckShipment() != nil
+	return o.Shipment.State == orders.ShipmentFailed || !o.undone() && (o.onHold || o.disputes.CheckShipment() != nil)
+}
+
+// undone reports whether the sale has been reversed, so that there is nothing to ship.
+func (o orderStatus) undone() bool {
+	lost := slices.ContainsFunc(o.disputes, func(d payments.Dispute) bool { return d.State == "lost" })
+	return lost || o.fullyRefunded || o.State == orders.Canceled
 }
 
 // shipmentCell is empty for an order whose shipment is neither requested nor held.
