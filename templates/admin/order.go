@@ -53,5 +53,5 @@ type Refund struct {
 	State     Cell
 	CreatedAt time.Time
 	Reason    string // why it was requested
-	URL       string // its operation; empty if it was made in Stripe
+	URL       string // its operation or approval request; empty if it was made in Stripe
 }

@@ -152,7 +152,7 @@ var refund = definition{
 		}
 		if unfinished := t.payment.RefundPending; unfinished.Amount > 0 {
 			a.Suggested = money.Money{}
-			a.Warning = fmt.Sprintf("A refund of %s has already been requested, and has not finished. Do not request "+
+			a.Warning = fmt.Sprintf("%s has already been requested, and is still being refunded. Do not request "+
 				"it again: any amount that you enter is refunded in addition.\n%s", unfinished, a.Warning)
 		}
 		return a

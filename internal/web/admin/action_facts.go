@@ -40,7 +40,17 @@ func (a *Admin) orderFacts(ctx context.Context, op once.Operation, name actions.
 	default:
 		f.Items = itemsOf(o.Order)
 	}
-	return f, nil
+
+	requests, err := a.Actions.OrderApprovals(ctx, o.Order)
+	for _, r := range requests {
+		if r.Action == actions.Refund && (name == actions.Ship || r.OpKey == op.Key) {
+			f.Refunds = append(f.Refunds, views.Refund{
+				Amount: r.Money, State: badgeCell("awaiting_approval"), CreatedAt: r.RequestedAt, Reason: r.Reason,
+				URL: approvalURL(r.ID),
+			})
+		}
+	}
+	return f, err
 }
 
 func itemsOf(o orders.Order) (items []views.Item) {

@@ -130,7 +130,8 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	return httpx.Render(c, problem.status, views.ApprovalPage(v))
 }
 
-// addApprovalTarget shows an approver what the requester's form would show now.
+// addApprovalTarget adds the facts about the request's order, and keeps a refund from being offered for approval while
+// another is stuck.
 func (a *Admin) addApprovalTarget(c *gin.Context, v *views.ApprovalView, r actions.Approval) error {
 	ctx := c.Request.Context()
 	op, err := a.Ops.Get(ctx, r.OpKey)

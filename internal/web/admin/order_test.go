@@ -50,6 +50,7 @@ func TestRefundForm_NeverInvitesASecondRefund(t *testing.T) {
 	require.Regexp(t, `\$4.00requested.*UTC.*wired to Ada`, unfinished.Find("#earlier-refunds").Text())
 	second := unfinished.form(path, "amount", "4.00", "reason", "again", "confirm", "yes")
 	request := ada.post(path, with(second, "action_id", actions.NewID(), "amount", "20.00")).redirect()
+	require.Equal(t, request, bob.get(path).href("#earlier-refunds div:contains('awaiting approval') a"))
 
 	f.stick(refund)
 	const stuck = "A refund of $4.00 is stuck"

@@ -142,7 +142,7 @@ func stateTone(state string) ui.NoticeKind {
 	switch state {
 	case "stuck", "failed", "needs_review", "parked", "orphan", "disabled", "lost", "needs_response", "disputed":
 		return ui.NoticeDanger
-	case "waiting", "payment_failed", "declined", "requested", "warning_needs_response":
+	case "waiting", "payment_failed", "declined", "requested", "awaiting_approval", "warning_needs_response":
 		return ui.NoticeWarn
 	case "succeeded", "paid", "shipped", "published", "handled", "captured", "enabled", "won", "settled":
 		return ui.NoticeOK
