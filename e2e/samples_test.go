@@ -89,6 +89,7 @@ func TestDemo_StartsWithActivity(t *testing.T) {
 	require.Zero(t, d.count(t, `refunds WHERE state <> 'succeeded'`))
 	b.openOrderOf("jim.gray@sample.example")
 	require.Contains(t, b.property(".stats", "innerText"), "$64.50 refunded")
+	b.waitUntil(element(".actions") + `.innerText.includes("Resend refund receipt")`)
 
 	b.open("about:blank")
 	require.NoError(t, d.stop())

@@ -36,8 +36,8 @@ type OrderFacts struct {
 	Items      []Item
 	Address    string
 	Refunds    []Refund
-	Email      string // which email is resent, such as "Refund receipt"
-	Recipient  string // the order's current email address
+	Original   OperationRow // the email that is resent
+	Recipient  string       // the order's current email address
 }
 
 // Item is a line of an order.

@@ -32,7 +32,7 @@ func (a *Admin) orderFacts(ctx context.Context, op once.Operation, name actions.
 	f = views.OrderFacts{Title: "Order " + o.SubjectID(), URL: orderURL(o.ID), Customer: o.Name, Badges: o.badges()}
 	switch name {
 	case actions.ResendReceipt:
-		f.Email, f.Recipient = operationLabel(op), cmp.Or(o.Email, "Erased")
+		f.Original, f.Recipient = operationSummary(operationStatus{Operation: op}), cmp.Or(o.Email, "Erased")
 	case actions.Ship:
 		f.Items, f.Address, f.Refunds = itemsOf(o.Order), addressOf(o.Order), refundRows(o.refunds, "")
 	case actions.Refund:

@@ -170,7 +170,7 @@ func stuckAdvice(kind string, reason once.Reason) string {
 			return "Grant that permission in Stripe, then retry. To refund in Stripe instead, abandon it first."
 		}
 		return "Grant that permission in Stripe, then retry."
-	case payments.ReasonNotPaid: // the error, which is shown before the advice, names the cause and how to end it
+	case payments.ReasonNotPaid: // the error, which is shown before the advice, names the cause
 		return "Hold the parcel. Once that cause has ended, ship the order again. If it cannot end, abandon the " +
 			"shipment."
 	case payments.ReasonOutOfStock:
@@ -187,7 +187,8 @@ func stuckAdvice(kind string, reason once.Reason) string {
 		}
 		return "Abandon the operation to record Stripe's amount."
 	case receipts.ReasonPossiblyDelivered:
-		return "Look for the email in the mail server's log. If it arrived, mark it as delivered. If it did not, retry."
+		return "Look for the email in the mail server's log. If it arrived, or has been resent, mark it as " +
+			"delivered. Otherwise retry."
 	}
 	return "Fix the cause and retry the operation, or abandon it."
 }

@@ -120,6 +120,17 @@ func (a *Admin) orderActions(ctx context.Context, o orderData, by auth.Actor) (f
 			forms = append(forms, form)
 		}
 	}
+	// Of the refunds' receipts, offer only the latest one whose refund has not failed since.
+	for _, op := range slices.Backward(o.ops) {
+		_, refundID, _ := receipts.References(op)
+		wasPaid := func(r payments.Refund) bool { return r.PublicID == refundID && r.State == payments.StateSucceeded }
+		if receipts.IsReceipt(op) && slices.ContainsFunc(o.refunds, wasPaid) && !o.Erased() {
+			action, err := a.Actions.Describe(ctx, op, actions.ResendReceipt, by)
+			form := actionForm(operationURL(op.Key), action)
+			form.Label = "Resend refund receipt"
+			return append(forms, form), err
+		}
+	}
 	return forms, nil
 }
 
