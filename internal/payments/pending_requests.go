@@ -20,23 +20,19 @@ var (
 // pendingRequests says which actions on an order's payments await approval. For refunds, see awaitingApproval.
 type pendingRequests struct{ settlement, void bool }
 
-// pendingRequestColumns returns an SQL condition for each field of pendingRequests, separated by commas. orderID is an
-// expression.
-func pendingRequestColumns(orderID string) string {
-	return fmt.Sprintf(`
-		EXISTS (
-			SELECT
-			FROM pending_settlements
-			WHERE provider_ref = ANY(ARRAY(SELECT provider_ref FROM payments WHERE order_id = %[1]s))
-		), EXISTS (
-			SELECT
-			FROM pending_voids
-			WHERE op_key = ANY(ARRAY(SELECT op_key FROM payments WHERE order_id = %[1]s AND state <> 'canceled'))
-		)`, orderID)
-}
+// The SQL conditions that a request about the payment p awaits approval.
+const (
+	settlementRequested = `EXISTS (SELECT FROM pending_settlements WHERE provider_ref = p.provider_ref)`
+	refundRequested     = `EXISTS (SELECT FROM refund_approvals WHERE op_key = p.op_key AND state = 'pending')`
+	voidRequested       = `p.state <> 'canceled' AND EXISTS (SELECT FROM pending_voids WHERE op_key = p.op_key)`
+)
 
 func findPendingRequests(ctx context.Context, db postgres.DB, orderID int64) (p pendingRequests, err error) {
-	err = db.QueryRow(ctx, `SELECT `+pendingRequestColumns("$1"), orderID).Scan(&p.settlement, &p.void)
+	err = db.QueryRow(ctx, `
+		SELECT bool_or(`+settlementRequested+`) IS TRUE,
+			bool_or(`+voidRequested+`) IS TRUE
+		FROM payments p
+		WHERE order_id = $1`, orderID).Scan(&p.settlement, &p.void)
 	if err != nil {
 		return p, fmt.Errorf("finding the pending approval requests of order %d: %w", orderID, err)
 	}

@@ -70,12 +70,22 @@ var Unshipped = orders.Condition(`shipped_at IS NULL AND state IN ('authorized',
 	AND (state = 'authorized' OR NOT ` + fullyRefunded("orders.id", refundScope{pending: true}) + `)
 	AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`)
 
-// OnHold selects the orders that [CheckNoPendingRequest] or [CheckNotRefunded] keeps from shipping, except those whose
-// money has already gone back in full.
-var OnHold = orders.Condition(`shipped_at IS NULL
-	AND (state = 'authorized' OR state = 'paid' AND NOT ` + fullyRefunded("orders.id", refundScope{}) + `)
-	AND (true IN (` + pendingRequestColumns("orders.id") + `)
-	OR state = 'paid' AND ` + fullyRefunded("orders.id", refundScope{pending: true, owed: true, unapproved: true}) + `)`)
+// OnHold selects the orders that [CheckNoPendingRequest] keeps from shipping, and those that [CheckNotRefunded] does
+// although their money has not gone back yet.
+// The CASE makes PostgreSQL add up amounts only for the few orders that have a refund or a request for one.
+var OnHold = orders.Condition(`shipped_at IS NULL AND EXISTS (
+	SELECT
+	FROM payments p
+	WHERE p.order_id = orders.id AND (
+		` + settlementRequested + ` OR ` + voidRequested + `
+		OR CASE WHEN EXISTS (SELECT FROM refunds WHERE order_id = orders.id) OR ` + refundRequested + ` THEN
+			orders.state = 'paid'
+			AND ` + fullyRefunded("orders.id", refundScope{pending: true, owed: true, unapproved: true}) + `
+			AND NOT ` + fullyRefunded("orders.id", refundScope{}) + `
+		END
+	)
+	OFFSET 0 -- keeps this a lookup for each order
+)`)
 
 // syncStock makes a paid order that has not shipped hold its stock unless it is fully refunded or has lost a dispute.
 // Call it after each change to its payments, refunds or disputes.

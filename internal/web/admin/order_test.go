@@ -153,7 +153,8 @@ func TestOrders_ShowWhetherTheShipmentIsHeldOrDone(t *testing.T) {
 	f := newFixture(t)
 	ada := f.newUser("ada", auth.Operator)
 	shipped, voiding, stuck := f.Paid(), f.Authorized(), f.Paid()
-	f.Authorized()
+	ada.post(refundURL(f.Paid()), newForm("amount", "36.00")).want(303)
+	ada.post(refundURL(f.Paid()), newForm("amount", "35.00")).want(303)
 	f.Succeed(f.RequestShipment(shipped))
 	ada.post(ada.openForm(orderPage(voiding), "a[href$='/void']", "confirm", "yes")).want(303)
 	shipment := f.RequestShipment(stuck)
@@ -161,9 +162,9 @@ func TestOrders_ShowWhetherTheShipmentIsHeldOrDone(t *testing.T) {
 	require.Equal(t, payments.ReasonNotPaid, f.Run(shipment).Reason)
 
 	const column = "[data-label=Shipment]"
-	require.Equal(t, []string{"–", "held", "held", "shipped"}, ada.get("/admin/orders").texts(column))
+	require.Equal(t, []string{"–", "held", "held", "held", "shipped"}, ada.get("/admin/orders").texts(column))
 	ada.post(operationPage(shipment)+"/actions/abandon", newForm("outcome", "canceled")).want(303)
-	require.Equal(t, "abandoned", ada.get("/admin/orders").texts(column)[1])
+	require.Equal(t, "abandoned", ada.get("/admin/orders").texts(column)[2])
 }
 
 func TestOrderPage_SaysWhereTheMoneyIs(t *testing.T) {
