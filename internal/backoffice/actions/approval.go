@@ -182,14 +182,15 @@ func (s *Service) OrderApprovals(ctx context.Context, o orders.Order) ([]Approva
 		LIMIT $3`, orders.SubjectType, o.SubjectID(), maxPerOrder)
 }
 
-// CountPendingApprovals counts the requests that can still be approved, up to limit.
+// CountPendingApprovals counts the requests that await a decision, up to limit. It includes those that have expired,
+// because a request can hold its order's shipment until it is rejected.
 func (s *Service) CountPendingApprovals(ctx context.Context, limit int) (n int, err error) {
 	err = s.config.Pool.QueryRow(ctx, `
 		SELECT count(*)
 		FROM (
 			SELECT
 			FROM approval_requests
-			WHERE state = 'pending' AND requested_at > `+approvalCutoff+`
+			WHERE state = 'pending'
 			LIMIT $1
 		) counted`, limit).Scan(&n)
 	if err != nil {

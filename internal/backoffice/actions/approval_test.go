@@ -142,7 +142,7 @@ func TestPendingApprovals_ExpireButStayListed(t *testing.T) {
 	}
 	count, err := f.actions.CountPendingApprovals(t.Context(), 100)
 	require.NoError(t, err)
-	require.Equal(t, 1, count)
+	require.Equal(t, 3, count)
 
 	require.ErrorContains(t, f.step(f.approve, ids[1], bob), "expired")
 	require.NoError(t, f.step(f.actions.Reject, ids[0], bob))

@@ -33,7 +33,7 @@ func (a *Admin) readApprovals(ctx context.Context, q query) (result listResult, 
 func approvalFields(r actions.Approval) []field {
 	action := cell{Value: r.Action, Text: r.Action.Label(), URL: approvalURL(r.ID)}
 	if r.Expired {
-		action.Note = "expired"
+		action.Note = "expired; reject it"
 	}
 	amount := cell{Value: []any{moneyJSON(r.Money)}, Text: r.String()}
 	if r.IsErasure() {

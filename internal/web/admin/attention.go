@@ -102,7 +102,8 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		t.Cause, t.Advice, t.Since, t.Amounts = brief(d.Cause), d.Advice(), d.Since, []money.Money{d.Amount}
 	}
 	add(int64(o.approvals), "request needs", "requests need", "approval",
-		"Approve or reject it before it expires.", o.link("/admin/approvals", "#approvals"))
+		"Approve or reject each request. An expired one must be rejected, or it can keep its order from shipping.",
+		o.link("/admin/approvals", "#approvals"))
 
 	if n := o.undeliveredWithin(time.Hour); n >= emailFailureSpike {
 		add(n, "email", "emails", "failed in the last hour", "Check the mail server, then resend.", "#undelivered")

@@ -184,3 +184,19 @@ func TestOrderPage_SaysWhereTheMoneyIs(t *testing.T) {
 	f.Succeed(refund)
 	ada.get(orderPage(refunding)).want(200, "$36.00 refunded", "Will not ship")
 }
+
+func TestExpiredRequest_NeedsAttentionUntilItIsRejected(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithoutApproval(t) // dual approval has since been switched off
+	ada, order := f.newUser("ada", auth.Operator), f.Paid()
+	f.Exec(`
+		INSERT INTO approval_requests (id, action, op_key, subject_type, subject_id, amount, currency, reason,
+			requested_by, requested_name, requested_at)
+		VALUES ('act_1', 'refund', $1, 'order', $2, 3600, 'usd', 'damaged', 'usr_1', 'Bob', now() - interval '2 days')`,
+		payments.InitialChargeKey(order.PublicID, 1), order.SubjectID())
+
+	const menu = "nav a[href='/admin/approvals']"
+	require.Equal(t, 1, ada.get("/admin").want(200, "An expired one must be rejected").count(menu))
+	ada.post("/admin/approvals/act_1", reject).want(303)
+	require.Zero(t, ada.get("/admin").count(menu+", #tasks"))
+}

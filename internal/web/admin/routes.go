@@ -51,7 +51,7 @@ func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 
 	a.listRoutes(r, k, listing{
 		path: "approvals", title: "Approvals", read: a.readApprovals,
-		lead: "Actions that need a second operator. Requests expire after 24 hours.",
+		lead: "Actions that need a second operator. Requests expire after 24 hours, and must then be rejected.",
 	})
 	r.GET("/approvals/:id", k.Page(func(c *gin.Context) error { return a.renderApproval(c, nil) }))
 	r.GET("/api/approvals/:id", k.JSON(a.approvalJSON))
