@@ -61,8 +61,8 @@ func ShipmentKey(orderPublicID string) once.Key {
 
 // RequestShipment requests a shipment in tx, together with the capture of an open authorization, and returns the
 // updated order. It returns a Conflict if the order is unpaid, canceled, being voided, fully refunded, disputed,
-// owed in full, erased or out of stock, or if a settlement, void or full refund awaits approval. The caller must roll
-// tx back on error.
+// owed in full, erased or out of stock, or if a settlement, void, partial capture or full refund awaits approval. The
+// caller must roll tx back on error.
 //
 // A request for an order that has shipped, or is about to, is a duplicate, or a Conflict if it has other tracking
 // details. A request for a stuck shipment retries it, or is a Conflict if that is held for doubts which

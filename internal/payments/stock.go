@@ -77,7 +77,7 @@ var OnHold = orders.Condition(`shipped_at IS NULL AND EXISTS (
 	SELECT
 	FROM payments p
 	WHERE p.order_id = orders.id AND (
-		` + settlementRequested + ` OR ` + voidRequested + `
+		` + settlementRequested + ` OR ` + voidRequested + ` OR ` + partialCaptureRequested + `
 		OR CASE WHEN EXISTS (SELECT FROM refunds WHERE order_id = orders.id) OR ` + refundRequested + ` THEN
 			orders.state = 'paid'
 			AND ` + fullyRefunded("orders.id", refundScope{pending: true, owed: true, unapproved: true}) + `

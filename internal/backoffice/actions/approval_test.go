@@ -234,7 +234,49 @@ func TestDualApproval_VoidHoldsTheShipmentUntilItIsDecided(t *testing.T) {
 	requireConflict(t, "was voided", f.shipByAPI(order))
 }
 
-// shipByAPI requests a shipment as the API and the CLI do.
+func TestDualApproval_PartialCaptureHoldsTheShipmentUntilItIsDecided(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithLimits(t, tenDollars)
+	requestCapture := func(order orders.Order, amount int64) string {
+		r := request(actions.Capture, chargeOf(order))
+		r.Amount = amount
+		return f.submit(r).ID
+	}
+	const held = "partial capture awaits approval"
+
+	order := f.Authorized()
+	ship := f.submit(request(actions.Ship, chargeOf(order)))
+	partial := requestCapture(order, 2000)
+	requireConflict(t, held, f.shipByAPI(order))
+	requireConflict(t, held, f.step(f.approve, ship.ID, bob))
+	require.NoError(t, f.step(f.approve, partial, bob))
+	require.NoError(t, f.shipByAPI(order))
+	require.Equal(t, 2000, f.Count(`SELECT sum(amount) FROM captures`))
+
+	// An explicit capture is not held. Neither it nor the request's expiry ends the hold.
+	order = f.Authorized()
+	partial = requestCapture(order, 2000)
+	f.Succeed(f.RequestCapture(order, "cap_1", 3600))
+	f.Advance(25 * time.Hour)
+	requireConflict(t, held, f.shipByAPI(order))
+
+	// Shipping does what a request for the full amount asks for.
+	other := f.Authorized()
+	requestCapture(other, 3600)
+	require.NoError(t, f.shipByAPI(other))
+
+	voided := f.Authorized()
+	requestCapture(voided, 2000)
+	f.Succeed(f.RequestVoid(voided, "void_1"))
+
+	listed, err := orders.Numbers(t.Context(), f.Pool, orders.Filter{Condition: payments.OnHold, Limit: 10})
+	require.NoError(t, err)
+	require.Equal(t, []string{order.SubjectID()}, listed)
+	require.NoError(t, f.step(f.actions.Reject, partial, bob))
+	require.NoError(t, f.shipByAPI(order))
+}
+
+// shipByAPI requests a shipment as the API does.
 func (f *fixture) shipByAPI(order orders.Order) error {
 	r := payments.ShipmentRequest{OrderID: order.ID, Actor: "api"}
 	_, _, err := paymentstest.Submit(f.Fixture, payments.RequestShipment, r)
