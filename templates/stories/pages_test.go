@@ -53,7 +53,10 @@ func TestPages_Content(t *testing.T) {
 			`[aria-current=step]:contains("Charging")`,
 		}},
 		{story: "order-waiting", want: []string{`main:contains("You will not be charged twice")`}},
-		{story: "order-action-required", absent: refresh, want: []string{`a[href="/orders/ord_1/authenticate"]`}},
+		{story: "order-action-required", absent: refresh, want: []string{
+			`a[href="/orders/ord_1/authenticate"]`,
+			`main:contains("To use another card")`, // https://github.com/getdokan/dokan/issues/2174
+		}},
 		{story: "order-declined", absent: refresh, want: []string{
 			`[name=attempt][value="3"]`, "[data-state=declined-3]", `#payment[data-email="ada@example.com"]`,
 			`[name=confirmation_token][value=""]`, `main:contains("Your card could not be charged.")`,
