@@ -44,8 +44,8 @@ type input struct {
 }
 
 var inputs = map[string]input{
-	"name":        {label: "Name", autocomplete: "name"},
-	"email":       {label: "Email", autocomplete: "email"},
+	"name":        {label: "Name", autocomplete: "shipping name"},
+	"email":       {label: "Email", autocomplete: "shipping email"},
 	"line1":       {label: "Address", autocomplete: "shipping address-line1"},
 	"line2":       {label: "Apartment or suite (optional)", autocomplete: "shipping address-line2", optional: true},
 	"city":        {label: "City", autocomplete: "shipping address-level2"},

@@ -39,7 +39,7 @@ func TestPages_Content(t *testing.T) {
 			`[name=confirmation_token][value=""]`, `#pay:contains("Pay $237.00")`,
 			`#payment[data-amount="23700"][data-currency=usd][data-publishable-key=pk_test_1][data-return-url$=ord_1]`,
 			`script[src="/stripe.js"] ~ script[src="/assets/checkout.js"]`, "noscript [checked][value=pm_card_visa]",
-			"#name[autocomplete=name]", "#email[autocomplete=email]",
+			"#name[autocomplete='shipping name']", "#email[autocomplete='shipping email']",
 		}},
 		{story: "checkout-live-mode", absent: "[name=payment_method]", want: []string{
 			"#pay[disabled]", `noscript:contains("require JavaScript")`,
