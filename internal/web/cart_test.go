@@ -127,3 +127,14 @@ func TestOrder_TakesNoPaymentAfterCartIsBoughtAgain(t *testing.T) {
 	require.Contains(t, page.Find("main").Text(), "in another order")
 	require.Zero(t, page.Find("main form").Length())
 }
+
+func TestCart_SaysThatCookiesAreNeeded(t *testing.T) {
+	t.Parallel()
+	v := newSite(t).visitor()
+	add := func() string {
+		return v.open(v.location(v.post("/cart/items", url.Values{"sku": {"enamel-mug"}, "quantity": {"1"}}))).Text()
+	}
+	require.NotContains(t, v.open("/cart").Text()+add(), "Cookies are needed")
+	v.client.Jar = nil
+	require.Contains(t, add(), "Cookies are needed")
+}

@@ -21,7 +21,7 @@ const (
 func (a *Admin) routes(public gin.IRouter, k *httpx.Kit) {
 	public.Use(k.Middleware(parseForm), k.Middleware(a.loadSession))
 	public.GET("/sign-in", k.Middleware(a.signInByHook), k.Page(a.signInPage))
-	public.POST("/sign-in", k.Middleware(a.signInByHook), k.Page(a.signIn))
+	public.POST("/sign-in", k.Middleware(a.requireCookies), k.Middleware(a.signInByHook), k.Page(a.signIn))
 	public.POST("/sign-in/code", k.Page(a.signInCode))
 
 	// Every user manages their own account.

@@ -162,3 +162,17 @@ func TestSession_LifetimeIsNeverExtended(t *testing.T) {
 	require.True(t, ada.signedIn())
 	require.Equal(t, initial, f.sessionExpiry())
 }
+
+func TestSignIn_SaysThatCookiesAreNeeded(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	email := f.newUser("ada", auth.Viewer).user.Email
+	signIn := func(b *browser) response {
+		return b.post("/admin/sign-in", b.get("/admin").form("/admin/sign-in", "email", email, "password", password))
+	}
+	blocked := f.browser()
+	blocked.client.Jar = nil
+	signIn(blocked).want(401, "Cookies are needed")
+	require.Equal(t, 1, f.Count(`SELECT count(*) FROM audit_entries WHERE action = 'sign_in'`), "only that of newUser")
+	signIn(f.browser()).want(303)
+}

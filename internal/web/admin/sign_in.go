@@ -20,10 +20,23 @@ import (
 const (
 	codeTimeout   = 5 * time.Minute // between the password and the second factor
 	browserCookie = "admin_browser" // see auth.Store.RememberBrowser
+	testCookie    = "admin_test"    // see requireCookies
 )
 
 func (a *Admin) signInPage(c *gin.Context) error {
 	return a.renderSignIn(c, http.StatusOK, views.SignInView{State: views.SignInNeeded, Next: c.Query("next")})
+}
+
+// requireCookies refuses a sign-in form that arrives without cookies, although its page set one. The browser would
+// drop the session's cookie too, and the user would be back at the form with no explanation. A client that never
+// loaded the page, such as a script, has neither the cookie nor the form's field test_cookie, and is not refused.
+func (a *Admin) requireCookies(c *gin.Context) error {
+	if len(c.Request.Cookies()) > 0 || !formOf(c).Has("test_cookie") {
+		return nil
+	}
+	c.Abort()
+	return a.rejectSignIn(c, signInView(formOf(c)),
+		apperr.New(apperr.Unauthorized, "Cookies are needed to sign in. Allow them for this site, and try again."))
 }
 
 func (a *Admin) signIn(c *gin.Context) error {
@@ -128,5 +141,9 @@ func (a *Admin) rejectSignIn(c *gin.Context, v views.SignInView, err error) erro
 
 func (a *Admin) renderSignIn(c *gin.Context, status int, v views.SignInView) error {
 	v.Next = safeNext(v.Next)
+	http.SetCookie(c.Writer, &http.Cookie{
+		Name: testCookie, Value: "1", Path: "/admin/sign-in",
+		HttpOnly: true, Secure: a.Secure, SameSite: http.SameSiteLaxMode,
+	})
 	return httpx.Render(c, status, views.SignInPage(v))
 }

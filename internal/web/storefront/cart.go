@@ -73,7 +73,12 @@ func productView(p orders.Product) views.ProductView {
 }
 
 func (s *storefront) showCart(c *gin.Context) error {
-	return s.renderCart(c, http.StatusOK, ui.Notice{}, nil)
+	var notice ui.Notice
+	if c.Query("cookie") == "expected" && cartCookie.get(c) == "" {
+		notice = warning("Cookies are needed",
+			"Your browser did not keep your cart. Allow cookies for this site, and add the product again.")
+	}
+	return s.renderCart(c, http.StatusOK, notice, nil)
 }
 
 // renderCart shows the cart. problems holds validation messages by SKU.
@@ -177,6 +182,10 @@ func (s *storefront) addToCart(c *gin.Context) error {
 		return err
 	}
 	s.setCookie(c, cartCookie, id)
+	// The product's page also sets the cookie. If this request came without it, the browser may be blocking cookies.
+	if cartCookie.get(c) == "" {
+		return httpx.SeeOther(c, "/cart?cookie=expected")
+	}
 	return httpx.SeeOther(c, "/cart")
 }
 
