@@ -53,6 +53,20 @@ func TestStock_IsNotSoldTwiceDuringACheckout(t *testing.T) {
 	f.requireStock("1 1")
 }
 
+// The carts' first lines differ, so only the lock on the second line's product keeps the buyers apart.
+func TestStock_LastUnitOfASecondLineIsSoldOnce(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	require.NoError(t, f.inTx(func(tx pgx.Tx) error { return orders.SetStock(t.Context(), tx, "wall-clock", new(1)) }))
+	buy := func(first string) func(pgx.Tx) error {
+		c, cart := f.checkout(), f.cart(f.add(f.add("", first, 1), "wall-clock", 1))
+		c.CartID, c.CheckoutToken, c.ExpectedTotal = cart.ID, cart.CheckoutToken, cart.Total.Amount
+		return f.placing(c)
+	}
+	require.ErrorContains(t, f.overlap(buy("enamel-mug"), buy("fountain-pen")), "is sold out")
+	f.requireStock("0")
+}
+
 func TestMarkPaid_KeepsTheStockDespiteAConcurrentFailure(t *testing.T) {
 	t.Parallel()
 	f, ctx := newFixture(t), t.Context()
