@@ -55,6 +55,25 @@ func TestShipment_CapturesFirstAndOnceAcrossARestore(t *testing.T) {
 	}
 }
 
+func TestCapture_PublishesAndWakesTheShipmentForItsOwnOrder(t *testing.T) {
+	t.Parallel()
+	f := pt.New(t)
+	all := []orders.Order{f.Authorized(), f.Authorized(), f.Authorized()}
+	for _, order := range all {
+		f.RequestShipment(order)
+	}
+	f.Exec(`DELETE FROM outbox_messages`)
+
+	own := all[1]
+	f.Succeed(latestCapture(f, own))
+	const messages = `SELECT count(*) FROM outbox_messages WHERE `
+	require.Zero(t, f.Count(messages+`subject_id <> $1`, own.SubjectID()))
+	require.Equal(t, 1, f.Count(messages+`topic = 'capture.succeeded'
+		AND payload ->> 'order_public_id' = $1 AND payload ->> 'payment_intent' = $2`, own.PublicID, f.IntentID(own)))
+	require.Equal(t, 1, f.Count(messages+`topic = $1 AND payload ->> 'op_key' = $2`,
+		payments.TopicCheck, payments.ShipmentKey(own.PublicID)))
+}
+
 func TestShipment_UsesTheCaptureInProgress(t *testing.T) {
 	t.Parallel()
 	f := pt.New(t)
