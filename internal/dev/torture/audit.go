@@ -285,14 +285,17 @@ func (a *auditor) checkReceipts(ctx context.Context) error {
 		copies[delivery{key, strings.Join(m.To, ",")}]++
 	}
 
-	counts, resends := &a.report.Receipts, a.history.resends.all()
+	counts, resends := &a.report.Emails, a.history.resends.all()
 	received := map[string]int{} // by recipient
 	type email struct{ template, recipient string }
 	settled := map[email]bool{} // delivered, bounced or abandoned
 	for _, op := range ops {
 		n := copies[delivery{op.Key, op.Recipient}]
 		delete(copies, delivery{op.Key, op.Recipient})
-		counts.SecondCopies += max(n-1, 0)
+		counts.add(n)
+		if op.Template == "paid" {
+			a.report.Receipts.add(n)
+		}
 		if n > 1+op.UnknownAttempts || n > 1 && a.Resend {
 			a.fail(&counts.Duplicate, "email %s was delivered %d times, after %d attempts with an unknown outcome",
 				op.Key, n, op.UnknownAttempts)
@@ -309,7 +312,6 @@ func (a *auditor) checkReceipts(ctx context.Context) error {
 		a.fail(&counts.Duplicate, "email %s to %s belongs to no operation", d.key, d.recipient)
 	}
 
-	counts.Sent = len(received)
 	for _, o := range a.orders {
 		n := received[o.Email]
 		for range n - 1 - resends[o.Email] {

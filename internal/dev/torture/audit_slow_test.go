@@ -147,7 +147,9 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 		Orders{Placed: 8, Paid: 6, Declined: 1, Lost: 2, WrongAmount: 1, WrongAuthorization: 1}, report.Orders)
 	require.Equal(t, 2, report.Charges.Duplicate)
 	require.Equal(t, Refunds{Requested: 2, Made: 3, Duplicate: 1, Wrong: 3}, report.Refunds)
-	require.Equal(t, Receipts{Sent: 7, Duplicate: 2, Missing: 1, SecondCopies: 1}, report.Receipts)
+	require.Equal(t, Deliveries{Sent: 7, SecondCopies: 1}, report.Receipts)
+	everyKind := Deliveries{Sent: 10, SecondCopies: 1}
+	require.Equal(t, Emails{Deliveries: everyKind, Duplicate: 2, Missing: 1}, report.Emails)
 	require.Equal(t, 1, report.Shipments.Duplicate)
 	require.Positive(t, report.Events.Lost)
 	require.Equal(t, 2, report.Webhooks.Missed)
@@ -160,7 +162,7 @@ func TestAudit_CountsPlantedDefects(t *testing.T) {
 	require.NoError(t, call(ctx, f.env.MailSim.URL(), request{method: http.MethodDelete, path: "/api/messages"}, nil))
 	f.exec(`UPDATE orders SET email = 'buyer.1@example.com' WHERE id = 1002`)
 	report = f.report()
-	require.Equal(t, 7, report.Receipts.Missing)
+	require.Equal(t, 7, report.Emails.Missing)
 	require.Equal(t, 1, report.Shipments.Lost)
 	require.Equal(t, 1, report.Orders.Duplicate)
 }

@@ -37,18 +37,19 @@ type Report struct {
 	IsolatedKills int       `json:"isolated_kills"`
 	Actions       int       `json:"dashboard_actions"`
 
-	Orders            Orders    `json:"orders"`
-	Charges           Charges   `json:"charges"`
-	Refunds           Refunds   `json:"refunds"`
-	Receipts          Receipts  `json:"receipts"`
-	Shipments         Shipments `json:"shipments"`
-	Events            Events    `json:"events"`
-	Webhooks          Webhooks  `json:"webhooks"`
-	Orphans           Orphans   `json:"orphans"`
-	OverlappingLeases int       `json:"overlapping_leases"`
-	WrongStock        int       `json:"wrong_stock"` // products that were oversold or lost units
-	Stuck             int       `json:"stuck"`
-	Unfinished        int       `json:"unfinished"`
+	Orders            Orders     `json:"orders"`
+	Charges           Charges    `json:"charges"`
+	Refunds           Refunds    `json:"refunds"`
+	Receipts          Deliveries `json:"receipts"` // for orders' payments; Emails includes them
+	Emails            Emails     `json:"emails"`
+	Shipments         Shipments  `json:"shipments"`
+	Events            Events     `json:"events"`
+	Webhooks          Webhooks   `json:"webhooks"`
+	Orphans           Orphans    `json:"orphans"`
+	OverlappingLeases int        `json:"overlapping_leases"`
+	WrongStock        int        `json:"wrong_stock"` // products that were oversold or lost units
+	Stuck             int        `json:"stuck"`
+	Unfinished        int        `json:"unfinished"`
 
 	Recovery             Recovery        `json:"recovery"`              // during the workload, including outages
 	RecoveryInIsolation  Recovery        `json:"recovery_in_isolation"` // after three expired leases in a row
@@ -99,12 +100,23 @@ type Refunds struct {
 	Wrong     int `json:"wrong"` // lost, never requested, or for the wrong amount
 }
 
-// Receipts counts emails in the inbox.
-type Receipts struct {
-	Sent         int `json:"sent"` // orders that got a receipt
-	Duplicate    int `json:"duplicate"`
-	Missing      int `json:"missing"`
+// Deliveries counts the emails of a category that reached the inbox, and their extra copies.
+type Deliveries struct {
+	Sent         int `json:"sent"`          // delivered at least once
 	SecondCopies int `json:"second_copies"` // with the same Message-ID, which SMTP cannot prevent
+}
+
+// add counts an email of which the inbox has the given number of copies.
+func (d *Deliveries) add(copies int) {
+	d.Sent += min(copies, 1)
+	d.SecondCopies += max(copies-1, 0)
+}
+
+// Emails counts emails of every kind.
+type Emails struct {
+	Deliveries
+	Duplicate int `json:"duplicate"` // not explained by an SMTP attempt with an unknown outcome
+	Missing   int `json:"missing"`
 }
 
 // Events counts Stripe's webhook events.
@@ -201,7 +213,8 @@ func (r *Report) Print(w io.Writer) error {
 	b.WriteString("\nWorkload\n")
 	row("orders", "%d (%d paid, %d declined, %d with manual capture, %d unconfirmed)",
 		r.Orders.Placed, r.Orders.Paid, r.Orders.Declined, r.Orders.ManualCapture, r.Orders.Unconfirmed)
-	row("processes killed", "%d, then %d one at a time", r.Kills, r.IsolatedKills)
+	row("processes killed", "%d (one every %.1f s), then %d one at a time",
+		r.Kills, r.Seconds.Placing/float64(max(r.Kills, 1)), r.IsolatedKills)
 	row("kills in each tenth of the orders", "%s", strings.Trim(fmt.Sprint(r.KillsByTenth), "[]"))
 	row("charges finished under faults", "%d of %d (%d%%)",
 		r.UnderFaults.Finished, r.UnderFaults.Requested, 100*r.UnderFaults.Finished/max(r.UnderFaults.Requested, 1))
@@ -220,12 +233,13 @@ func (r *Report) Print(w io.Writer) error {
 	row("duplicate orders", "%d", r.Orders.Duplicate)
 	row("duplicate charges", "%d of %d", r.Charges.Duplicate, r.Charges.Made)
 	row("duplicate refunds", "%d of %d", r.Refunds.Duplicate, r.Refunds.Made)
-	row("duplicate receipts", "%d of %d", r.Receipts.Duplicate, r.Receipts.Sent)
 	row("duplicate shipments", "%d of %d (%d requests)", r.Shipments.Duplicate, r.Shipments.Made, r.Shipments.Requests)
-	row("copies with the same Message-ID", "%d", r.Receipts.SecondCopies)
+	row("extra copies of payment receipts", "%d for %d sent", r.Receipts.SecondCopies, r.Receipts.Sent)
+	row("extra copies of all emails", "%d for %d sent", r.Emails.SecondCopies, r.Emails.Sent)
+	row("unexplained duplicate emails", "%d", r.Emails.Duplicate)
 	row("lost orders", "%d", r.Orders.Lost)
 	row("lost or wrong refunds", "%d of %d", r.Refunds.Wrong, r.Refunds.Requested)
-	row("lost receipts", "%d", r.Receipts.Missing)
+	row("lost emails", "%d", r.Emails.Missing)
 	row("lost shipments", "%d", r.Shipments.Lost)
 	row("lost Stripe events", "%d of %d", r.Events.Lost, r.Events.Acknowledged)
 	row("lost merchant events", "%d of %d", r.Webhooks.Missed, r.Webhooks.Events)
