@@ -69,8 +69,13 @@ func (op *Op) IsStatusCheck() bool { return op.statusCheck }
 // PostgreSQL ends the transaction if it is idle for Config.LeaseTTL.
 //
 // fn must not end the transaction. tx.Commit returns an error. If fn executes COMMIT or ROLLBACK as SQL, the library
-// refuses the statement and marks the operation stuck. It cannot refuse what fn sends through tx.Conn. A COMMIT sent
-// that way commits the result too, so the operation is done.
+// refuses the statement and marks the operation stuck. It also refuses a function body that is written as BEGIN
+// ATOMIC, because it mistakes the body's END for a COMMIT.
+//
+// The library cannot refuse what fn sends through tx.Conn. A COMMIT sent that way commits the result too, so the
+// operation is done. A ROLLBACK sent that way discards the result, and the library marks the operation stuck. Any
+// change that fn then sends through tx.Conn commits on its own. That change is repeated if an operator retries the
+// operation, or if the worker dies before marking it stuck.
 func (op *Op) OnCommit(fn func(ctx context.Context, tx pgx.Tx) error) {
 	op.onCommit = append(op.onCommit, fn)
 }
