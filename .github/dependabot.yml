@@ -16,10 +16,14 @@ updates:
       - /tools
     schedule:
       interval: weekly
-    ignore: # replaced by directories of this repository
+    ignore:
+      # These are replaced by directories of this repository.
       - dependency-name: once
       - dependency-name: once/onceriver
       - dependency-name: shop
+      # 2.13.0 needs Go 1.27, which would fail the whole pull request. Remove this when Go 1.26 is no longer supported.
+      - dependency-name: github.com/Shopify/toxiproxy/v2
+        versions: [">= 2.13.0"]
     groups: # one pull request, because the modules that import the shop must follow its versions
       go:
         patterns: ["*"]
