@@ -18,8 +18,11 @@ const (
 	listenerConns  = 1 // River takes this connection out of its pool for LISTEN
 	heartbeatConns = 1 // once.Client opens this one, outside its pool, to renew leases
 	monitorConns   = 1 // for the probes of postgres.Monitor
-	directConns    = 2 // the size of the pool that bypasses a pooler
 	spareConns     = 2 // left on the server for commands such as migrate
+
+	// directConns is the size of the pool that bypasses a pooler. River's reindexer and the check of the invariants can
+	// each hold a connection for many minutes, and River needs a third to fetch and complete jobs meanwhile.
+	directConns = 3
 )
 
 var errNoDirectURL = errors.New("DATABASE_URL leads to a connection pooler, but migrate, verify and workers need " +

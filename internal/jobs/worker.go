@@ -30,6 +30,10 @@ const (
 	maxRetryDelay = 30 * time.Minute
 	// shutdownGrace is how long running jobs get to finish before they are canceled. The sweeper recovers the rest.
 	shutdownGrace = 3 * time.Second
+	// reindexTimeout lets River's nightly REINDEX CONCURRENTLY outlast a backup, for which it has to wait. A reindex
+	// that times out leaves an invalid index behind, and River skips the original from then on:
+	// https://github.com/riverqueue/river/issues/1301
+	reindexTimeout = time.Hour
 )
 
 // Config configures a Worker. Zero fields take their defaults.
@@ -100,6 +104,7 @@ func NewWorker(ctx context.Context, q *Queue, services Services, config Config) 
 		RescueStuckJobsAfter: timeout,
 		RetryPolicy:          retryPolicy{},
 		SoftStopTimeout:      shutdownGrace,
+		ReindexerTimeout:     reindexTimeout,
 		PeriodicJobs:         w.periodicJobs(),
 		Middleware:           []rivertype.Middleware{observeJobs(q.log)},
 	})
