@@ -70,15 +70,18 @@ var Unshipped = orders.Condition(`shipped_at IS NULL AND state IN ('authorized',
 	AND (state = 'authorized' OR NOT ` + fullyRefunded("orders.id", refundScope{pending: true}) + `)
 	AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`)
 
-// OnHold selects the orders that [CheckNoPendingRequest] keeps from shipping, and those that [CheckNotRefunded] does
-// although their money has not gone back yet.
-// The CASE makes PostgreSQL add up amounts only for the few orders that have a refund or a request for one.
+// OnHold selects the orders that cannot ship for now: a request awaits approval (see [CheckNoPendingRequest]), or a
+// full refund is pending, owed or awaits approval (see [CheckNotRefunded]).
+//
+// The CASE spares most orders the sums, which matter only if a refund is requested, pending or has failed.
 var OnHold = orders.Condition(`shipped_at IS NULL AND EXISTS (
 	SELECT
 	FROM payments p
 	WHERE p.order_id = orders.id AND (
 		` + settlementRequested + ` OR ` + voidRequested + ` OR ` + partialCaptureRequested + `
-		OR CASE WHEN EXISTS (SELECT FROM refunds WHERE order_id = orders.id) OR ` + refundRequested + ` THEN
+		OR CASE WHEN EXISTS (SELECT FROM refunds WHERE order_id = orders.id AND state <> 'succeeded')
+			OR ` + refundRequested + `
+		THEN
 			orders.state = 'paid'
 			AND ` + fullyRefunded("orders.id", refundScope{pending: true, owed: true, unapproved: true}) + `
 			AND NOT ` + fullyRefunded("orders.id", refundScope{}) + `
