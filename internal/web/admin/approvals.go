@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
@@ -141,6 +142,8 @@ func (a *Admin) addApprovalTarget(c *gin.Context, v *views.ApprovalView, r actio
 	if v.Order, err = a.orderFacts(ctx, op, r.Action); err != nil {
 		return err
 	}
+	// Among the earlier refunds, this request would look like its own duplicate.
+	v.Order.Refunds = slices.DeleteFunc(v.Order.Refunds, func(r views.Refund) bool { return r.URL == v.Row.URL })
 	v.Row.OperationURL = cmp.Or(v.Order.URL, operationURL(op.Key))
 
 	action, err := a.Actions.Describe(ctx, op, r.Action, actorOf(c))

@@ -51,6 +51,7 @@ func TestRefundForm_NeverInvitesASecondRefund(t *testing.T) {
 	second := unfinished.form(path, "amount", "4.00", "reason", "again", "confirm", "yes")
 	request := ada.post(path, with(second, "action_id", actions.NewID(), "amount", "20.00")).redirect()
 	require.Equal(t, request, bob.get(path).href("#earlier-refunds div:contains('awaiting approval') a"))
+	require.Equal(t, []string{"$4.00"}, bob.get(request).texts("#earlier-refunds dt"))
 
 	f.stick(refund)
 	const stuck = "A refund of $4.00 is stuck"
