@@ -188,7 +188,8 @@ func nextStepText(e audit.Entry) string {
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."
 	case name == actions.MarkSettled:
-		return "The payment is settled. Nothing was sent to Stripe."
+		return "The payment is settled. Nothing was sent to Stripe. If you entered a repayment that you have not " +
+			"made yet, make it now."
 	case name == actions.UndoSettlement:
 		return "Whatever is still unresolved is on the overview again. Nothing was sent to Stripe."
 	case name == actions.MarkDelivered:
