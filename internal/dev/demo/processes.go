@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"shop/internal/dev/supervisor"
+	"shop/internal/platform/backoff"
 	"shop/migrations"
 	"shop/templates/lab"
 )
@@ -78,6 +79,8 @@ func (d *demo) startProcesses(ctx context.Context) error {
 		return err
 	}
 
+	awaitUnlocked(ctx, d.path("stripe.journal"))
+	awaitUnlocked(ctx, d.path("mail.journal"))
 	if d.Sandbox == nil {
 		d.stripeSim.Start("stripe-sim", "STRIPE_SIM_ADDR=fd:3", "STRIPE_SIM_URL="+d.stripeSim.URL(),
 			"STRIPE_SIM_JOURNAL="+d.path("stripe.journal"), "STRIPE_SIM_WEBHOOK="+d.web.URL()+"/webhooks/stripe",
@@ -104,6 +107,23 @@ func (d *demo) startProcesses(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// awaitUnlocked gives the simulator of a killed demo time to exit, which unlocks its journal. If the journal stays
+// locked or cannot be opened, the new simulator reports that.
+func awaitUnlocked(ctx context.Context, journal string) {
+	file, err := os.Open(journal)
+	if err != nil {
+		return
+	}
+	defer file.Close() // releases the lock
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	for syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
+		if backoff.Sleep(ctx, 50*time.Millisecond) != nil {
+			return
+		}
+	}
 }
 
 func (d *demo) stopProcesses() {
