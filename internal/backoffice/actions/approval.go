@@ -279,16 +279,19 @@ func getApproval(ctx context.Context, db postgres.DB, id, lockClause string) (Ap
 	return found[0], nil
 }
 
-func refundsAwaitingApproval(ctx context.Context, db postgres.DB, charge once.Key) (amount int64, err error) {
+// refundsAwaitingApproval totals the requests to refund a charge that can still be approved, in minor units. undecided
+// reports whether any request awaits a decision, including one that has expired.
+func refundsAwaitingApproval(
+	ctx context.Context, db postgres.DB, charge once.Key,
+) (amount int64, undecided bool, err error) {
 	err = db.QueryRow(ctx, `
-		SELECT coalesce(sum(amount), 0)
+		SELECT coalesce(sum(amount) FILTER (WHERE requested_at > `+approvalCutoff+`), 0), count(*) > 0
 		FROM approval_requests
-		WHERE op_key = $1 AND action = $2 AND state = 'pending' AND requested_at > `+approvalCutoff,
-		charge, Refund).Scan(&amount)
+		WHERE op_key = $1 AND action = $2 AND state = 'pending'`, charge, Refund).Scan(&amount, &undecided)
 	if err != nil {
-		return 0, fmt.Errorf("summing refunds awaiting approval: %w", err)
+		return 0, false, fmt.Errorf("summing refunds awaiting approval: %w", err)
 	}
-	return amount, nil
+	return amount, undecided, nil
 }
 
 // checkNoErasurePending returns a Conflict if an erasure that names the locked order awaits approval. The order's email

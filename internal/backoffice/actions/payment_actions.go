@@ -138,7 +138,8 @@ var refund = definition{
 			Description: description, Amount: available, Partial: true, Irreversible: true,
 			used: t.refunded(), // splitting a refund must not avoid approval
 		}
-		if t.awaitingApproval == 0 {
+		// After any refund, even an abandoned one, the rest of the payment says nothing about what is due.
+		if len(t.refunds) == 0 && !t.refundUndecided {
 			a.Suggested = available
 		}
 		if owed := t.debt.Amount.Amount; owed > t.awaitingApproval {

@@ -35,6 +35,7 @@ type target struct {
 	order            orders.Order      // of the payment
 	disputes         payments.Disputes // of order
 	awaitingApproval int64             // requested refunds of payment, in minor units
+	refundUndecided  bool              // a request to refund payment awaits a decision, even if it has expired
 	refunds          []payments.Refund // of payment
 	debt             payments.Debt     // of payment, if any
 	held             money.Money       // by payment; see payments.Held
@@ -134,7 +135,7 @@ func (t *target) loadPayment(ctx context.Context, db postgres.DB) (err error) {
 	if t.refunds, err = payments.RefundsOfPayment(ctx, db, t.payment); err != nil {
 		return err
 	}
-	if t.awaitingApproval, err = refundsAwaitingApproval(ctx, db, t.Key); err != nil {
+	if t.awaitingApproval, t.refundUndecided, err = refundsAwaitingApproval(ctx, db, t.Key); err != nil {
 		return err
 	}
 	if t.settling, err = pendingSettlement(ctx, db, t.payment.ProviderRef); err != nil {

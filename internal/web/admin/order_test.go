@@ -69,6 +69,29 @@ func TestRefundForm_NeverInvitesASecondRefund(t *testing.T) {
 	require.Equal(t, 1, ada.get(path).count("#amount"))
 }
 
+func TestRefundForm_FillsInOnlyADebtAfterTheFirstRefund(t *testing.T) {
+	t.Parallel()
+	f := newFixtureWithoutApproval(t)
+	ada, owed, repaid := f.newUser("ada", auth.Operator), f.owed(900), f.owed(900)
+	abandoned, succeeded, inStripe := f.Paid(), f.Paid(), f.Paid()
+	f.Abandon(f.RequestRefund(abandoned, "rfd_1", 900))
+	f.Succeed(f.RequestRefund(succeeded, "rfd_2", 900))
+	f.RefundInStripe(f.IntentID(inStripe), 900)
+	f.Notify("refund.created", f.IntentID(inStripe))
+	_, err := f.Settle(f.IntentID(repaid), 900)
+	require.NoError(t, err)
+
+	for name, order := range map[string]orders.Order{
+		"abandoned": abandoned, "succeeded": succeeded, "in Stripe": inStripe, "repaid": repaid,
+	} {
+		require.Equal(t, 1, ada.get(refundURL(order)).count("#amount[value='']"), name)
+		ada.post(refundURL(order), newForm("amount", "")).wantInvalid("amount")
+	}
+	require.Equal(t, "9.00", ada.get(refundURL(owed)).value("#amount"))
+	tip := f.Succeed(f.RequestCharge(succeeded, "pay_tip", "tip", 500))
+	require.Equal(t, "5.00", ada.get(operationPage(tip.Key)+"/actions/refund").value("#amount"))
+}
+
 func TestOrderPage_OffersTheActionsOfEachPayment(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithoutApproval(t)
@@ -196,6 +219,7 @@ func TestExpiredRequest_NeedsAttentionUntilItIsRejected(t *testing.T) {
 		VALUES ('act_1', 'refund', $1, 'order', $2, 3600, 'usd', 'damaged', 'usr_1', 'Bob', now() - interval '2 days')`,
 		payments.InitialChargeKey(order.PublicID, 1), order.SubjectID())
 
+	require.Equal(t, 1, ada.get(refundURL(order)).count("#amount[value='']"))
 	const menu = "nav a[href='/admin/approvals']"
 	require.Equal(t, 1, ada.get("/admin").want(200, "An expired one must be rejected").count(menu))
 	ada.post("/admin/approvals/act_1", reject).want(303)
