@@ -80,14 +80,15 @@ func (m Money) Format() string {
 func (m Money) String() string { return m.Format() }
 
 // Parse parses an amount in major units, such as "19.99" for usd or "500" for jpy. It never rounds: a fraction,
-// if present, must have exactly the currency's number of decimals. Full-width digits are accepted.
+// if present, must have exactly the currency's number of decimals. Full-width digits and surrounding white space are
+// accepted.
 func Parse(text, currency string) (Money, error) {
 	exp, err := Exponent(currency)
 	if err != nil {
 		return Money{}, err
 	}
 	example := Money{Amount: 1999, Currency: currency}.Decimal()
-	whole, fraction, hasFraction := strings.Cut(width.Fold.String(text), ".")
+	whole, fraction, hasFraction := strings.Cut(strings.TrimSpace(width.Fold.String(text)), ".")
 	if !allDigits(whole) || len(whole) > 15 || (hasFraction && (len(fraction) != exp || !allDigits(fraction))) {
 		return Money{}, fmt.Errorf("invalid %s amount %q; use a format like %s", currency, text, example)
 	}

@@ -120,7 +120,7 @@ func TestStep_SpecialCases(t *testing.T) {
 func TestParse_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
-		"", ".", "1.", ".5", "1.5", "1.555", "-1.00", "+1.00", "1,00", "1e2", " 1.00", "١.٠٠",
+		"", ".", "1.", ".5", "1.5", "1.555", "-1.00", "+1.00", "1,00", "1e2", " ", "1 000", "1. 00", "١.٠٠",
 		"99999999999999999999.00",
 	} {
 		_, err := money.Parse(text, "usd")

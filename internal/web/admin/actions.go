@@ -190,14 +190,31 @@ func (a *Admin) performAction(
 	r.Recipient, r.Consent = strings.TrimSpace(form.Get("recipient")), form.Get("consent")
 	r.Version = form.Get("version")
 	if action.Partial {
-		amount, err := money.Parse(form.Get("amount"), action.Amount.Currency)
-		if err != nil || amount.Amount <= 0 {
-			problem := "Enter a positive amount, such as " + action.Amount.Decimal() + "."
-			return actions.Result{}, apperr.InvalidField("amount", "%s", problem)
+		amount, err := parseAmount(form.Get("amount"), action.Amount.Currency)
+		if err != nil {
+			return actions.Result{}, err
 		}
-		r.Amount = amount.Amount
+		if amount == 0 { // Perform would take it for the whole payment
+			return actions.Result{}, apperr.InvalidField("amount", "Enter an amount greater than 0.")
+		}
+		r.Amount = amount
 	}
 	return a.Actions.Perform(ctx, tx, r)
+}
+
+// parseAmount returns a form's amount in minor units, or an Invalid error that states the format. The error's example
+// is not taken from the payment, because an operator could read it as the amount that is due.
+func parseAmount(text, currency string) (int64, error) {
+	amount, err := money.Parse(text, currency)
+	if err == nil {
+		return amount.Amount, nil
+	}
+	format := "a whole number"
+	if decimals, _ := money.Exponent(currency); decimals > 0 {
+		format += fmt.Sprintf(" or with %d decimal places", decimals)
+	}
+	return 0, apperr.InvalidField("amount", "Enter the amount as %s, such as %s, without symbols or commas.",
+		format, money.Money{Amount: 1230, Currency: currency}.Decimal())
 }
 
 // actionForms returns the actions to list on an operation's page.

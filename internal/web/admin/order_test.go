@@ -92,6 +92,18 @@ func TestRefundForm_FillsInOnlyADebtAfterTheFirstRefund(t *testing.T) {
 	require.Equal(t, "5.00", ada.get(operationPage(tip.Key)+"/actions/refund").value("#amount"))
 }
 
+func TestRefundForm_TrimsTheAmountAndStatesItsFormat(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, path := f.newUser("ada", auth.Operator), refundURL(f.Paid())
+	for _, amount := range []string{"", " ", "7.5", "7,50", "7 50", "$7.50", "-7.50"} {
+		ada.post(path, newForm("amount", amount)).want(422, "2 decimal places, such as 12.30")
+	}
+	ada.post(path, newForm("amount", " 0 ")).want(422, "greater than 0")
+	ada.post(path, newForm("amount", "\u00a07.50 \t")).want(303)
+	require.Equal(t, 750, f.Count(`SELECT sum(amount) FROM refunds`))
+}
+
 func TestOrderPage_OffersTheActionsOfEachPayment(t *testing.T) {
 	t.Parallel()
 	f := newFixtureWithoutApproval(t)

@@ -12,7 +12,6 @@ import (
 	"shop/internal/backoffice/actions"
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
-	"shop/internal/platform/money"
 	views "shop/templates/admin"
 )
 
@@ -60,12 +59,11 @@ func (a *Admin) loadSettleAction(c *gin.Context) (page actionPage, err error) {
 		if u.MaxRepaid.Amount == 0 {
 			amount = cmp.Or(amount, "0") // the form has no such field
 		}
-		repaid, err := money.Parse(amount, u.Amount.Currency)
+		repaid, err := parseAmount(amount, u.Amount.Currency)
 		if err != nil {
-			return actions.Result{}, apperr.InvalidField("amount",
-				"Enter an amount from 0 to %s.", u.MaxRepaid.Decimal())
+			return actions.Result{}, err
 		}
-		params := actions.SettlementParams{PaymentIntent: intentID, Repaid: repaid.Amount}
+		params := actions.SettlementParams{PaymentIntent: intentID, Repaid: repaid}
 		return a.Actions.Settle(ctx, tx, settlementRequest(c, params))
 	}
 	return page, err
