@@ -109,8 +109,8 @@ func (a *Admin) renderAction(c *gin.Context, status int, v views.ActionView, ear
 		v.Action.ActionID = actions.NewID()
 	}
 	v.Action.Version = cmp.Or(earlier.Get("version"), v.Action.Version) // correcting a field must not hide a change
-	if v.Action.HasAmount() {
-		v.Action.Amount = cmp.Or(earlier.Get("amount"), v.Action.Amount)
+	if earlier.Has("amount") {
+		v.Action.Amount = earlier.Get("amount")
 	}
 	return httpx.Render(c, status, views.ActionPage(v))
 }
