@@ -67,11 +67,15 @@ func describePayment(p payments.Payment) string {
 	return ui.Humanize(p.Purpose) + " " + p.Amount.Format()
 }
 
-// refundStat totals the order's refunds by state, and shows the most urgent total first.
+// refundStat totals the order's refunds by state, and shows the most urgent total first. It leaves out a canceled
+// refund once its payment has a later one, which may have replaced it.
 func (o orderData) refundStat() views.Stat {
 	totals := map[string]int64{}
-	for _, r := range o.refunds {
+	for i, r := range o.refunds {
+		samePayment := func(later payments.Refund) bool { return later.PaymentID == r.PaymentID }
 		switch {
+		case (r.Abandoned || r.Canceled()) && !slices.ContainsFunc(o.refunds[i+1:], samePayment):
+			totals["canceled"] += r.Amount.Amount
 		case r.Stuck:
 			totals["stuck"] += r.Amount.Amount
 		case r.State == payments.StateRequested:
@@ -106,7 +110,10 @@ func (o orderData) refundStat() views.Stat {
 		}
 	}
 	if len(parts) == 0 {
-		return views.Stat{Label: "Refunds", Text: "Nothing refunded"}
+		parts = []string{"Nothing refunded"}
+	}
+	if canceled := (money.Money{Amount: totals["canceled"], Currency: o.Total.Currency}); canceled.Amount > 0 {
+		parts = append(parts, canceled.Format()+" canceled")
 	}
 	s := views.Stat{Label: "Refunds", Text: parts[0], Note: strings.Join(parts[1:], ", "), Tone: o.stateCell().NoteTone}
 	if len(o.refunds) > 0 {
