@@ -34,7 +34,7 @@ type Debt struct {
 // Advice tells an operator, in full sentences, how to pay the debt.
 func (d Debt) Advice() string {
 	if d.Repaid.Amount > 0 {
-		return fmt.Sprintf("The customer has already been repaid %s outside Stripe. If the failed refund was for "+
+		return fmt.Sprintf("A repayment of %s outside Stripe is already recorded. If the failed refund was for "+
 			"the same money, settle it with 0. Otherwise: %s", d.Repaid, refundAdvice(d.FailureCode))
 	}
 	return refundAdvice(d.FailureCode)

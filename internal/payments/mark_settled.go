@@ -83,7 +83,7 @@ func (u Unsettled) Check(r SettleRequest) error {
 		return apperr.New(apperr.Conflict,
 			"Payment %s has changed since this form was opened. Review it and try again.", u.PaymentIntent)
 	case r.Repaid < 0 || r.Repaid > u.MaxRepaid.Amount:
-		return apperr.InvalidField("amount", "Enter what was repaid, from 0 to the %s that the payment holds.",
+		return apperr.InvalidField("amount", "Enter what you will repay, from 0 to the %s that the payment holds.",
 			u.MaxRepaid)
 	}
 	if err := validateStep(r.Repaid, u.Owed.Currency); err != nil {

@@ -46,7 +46,7 @@ func findPendingRequests(ctx context.Context, db postgres.DB, orderID int64) (p 
 }
 
 // checkNotSettling returns a Conflict while a request to settle one of an order's payments awaits approval. The
-// customer may have been repaid already, so the order must not be refunded. The caller has locked the order's payments.
+// customer may be about to be repaid, so the order must not be refunded. The caller has locked the order's payments.
 func checkNotSettling(ctx context.Context, tx pgx.Tx, orderID int64) error {
 	pending, err := findPendingRequests(ctx, tx, orderID)
 	if pending.settlement {

@@ -95,23 +95,27 @@ func syncAfterFailure(code string) outbox.Topic {
 	return ""
 }
 
+// RepaymentAdvice gives an operator the steps of a repayment outside Stripe. Their order matters: settling before
+// paying keeps a colleague from paying too, but it ends the alert, so everything else must be arranged first.
+const RepaymentAdvice = "To repay the customer another way, first agree on how. When the money is ready to send, " +
+	"use Mark as settled and wait for any approval. Then pay at once."
+
 // refundAdvice tells an operator, in full sentences, how to pay a customer whose refund has the given FailureCode.
 func refundAdvice(code string) string {
-	const repay = "Use Mark as settled, and repay the customer another way."
 	if causedByDispute(code) {
 		return "If the dispute is open, respond to it in Stripe and repay nothing. " +
-			"If you have won it, refund again. If you have lost it, repay what is still owed another way."
+			"If you have won it, refund again. If you have lost it, repay what is still owed. " + RepaymentAdvice
 	}
 	switch code {
 	case "expired_or_canceled_card", "lost_or_stolen_card", "declined":
-		return repay + " Another refund to this card is unlikely to succeed."
+		return "Another refund to this card is unlikely to succeed. " + RepaymentAdvice
 	case "earlier_refund_failed", "charge_not_refundable":
-		return repay + " Stripe refuses further refunds."
+		return "Stripe refuses further refunds. " + RepaymentAdvice
 	case "insufficient_funds", "balance_insufficient":
 		return "Add funds to your Stripe balance, then refund again."
 	case "merchant_request":
 		return "If the refund was not meant to be paid, mark the payment as settled with 0. Otherwise refund again."
 	}
-	return "Check the payment's refunds in Stripe. If the money is due, repay the customer another way and mark the " +
-		"payment as settled, or try another refund."
+	return "Check the payment's refunds in Stripe. If the money is due, refund again or repay it outside Stripe. " +
+		RepaymentAdvice
 }

@@ -35,7 +35,7 @@ func TestUndoSettlement_GoesFromNewestToOldest(t *testing.T) {
 	require.ErrorContains(t, undo(f, all[1]), "later settlement")
 	require.NoError(t, undo(f, all[0]))
 	require.EqualValues(t, 500, owedOn(f, intent))
-	require.Contains(t, f.Debts()[0].Advice(), "already been repaid $10.00")
+	require.Contains(t, f.Debts()[0].Advice(), "A repayment of $10.00")
 	require.NoError(t, undo(f, all[1]))
 	require.Zero(t, f.Count(`SELECT repaid FROM payments`))
 }
@@ -195,5 +195,12 @@ func TestSettle_RepaysOnlyWhatAChargebackHasLeftOfAnOrphan(t *testing.T) {
 		unsettled, err := payments.FindUnsettled(t.Context(), f.Pool, intent)
 		require.NoError(t, err)
 		require.Equal(t, step.left, unsettled.MaxRepaid.Amount, step.status)
+	}
+}
+
+func TestAdvice_SaysToArrangeThenSettleThenPay(t *testing.T) {
+	t.Parallel()
+	for _, code := range []string{"declined", "charge_not_refundable", "charge_disputed", "unknown"} {
+		require.Regexp(t, "agree.*Mark as settled.*approval.*Then pay", payments.Debt{FailureCode: code}.Advice(), code)
 	}
 }

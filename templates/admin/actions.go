@@ -97,7 +97,7 @@ type ActionForm struct {
 	Result            bool     // asks for the result of a success
 	Tracking          bool     // asks for a carrier and a tracking number
 	Recipient         bool     // asks for a corrected email address
-	Settles           bool     // asks for a note, and how much of MaxAmount was repaid
+	Settles           bool     // asks for a note, and how much of MaxAmount to repay
 	Irreversible      bool     // asks for confirmation
 	Destructive       bool     // has a red button
 	Consent           string   // the value of the consent checkbox; empty hides it
@@ -107,7 +107,7 @@ type ActionForm struct {
 	ApprovalThreshold money.Money // amounts up to this need no approval
 }
 
-// HasAmount reports whether the form asks for an amount. What was repaid has no default: only the operator knows it.
+// HasAmount reports whether the form asks for an amount. A repayment has no default: only the operator knows it.
 func (f ActionForm) HasAmount() bool { return f.Partial || f.Settles && f.MaxAmount.Amount > 0 }
 
 // suggestedAction returns the index of the action to highlight, or -1. It skips actions that need consent, because

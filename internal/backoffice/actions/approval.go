@@ -334,7 +334,7 @@ func checkNoRequestPending(ctx context.Context, db postgres.DB, intentID string,
 func (a Approval) decideFirst() string {
 	if a.Expired {
 		return fmt.Sprintf("%s has requested “%s” for this payment, but that has expired. Reject the request. "+
-			"If the customer was repaid, then request it again.", a.RequestedName, a.Action.Label())
+			"If it is still needed, request it again.", a.RequestedName, a.Action.Label())
 	}
 	return fmt.Sprintf("%s has requested “%s” for this payment. Approve or reject that request first.",
 		a.RequestedName, a.Action.Label())

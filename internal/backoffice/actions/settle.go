@@ -152,7 +152,7 @@ func settleAction(ctx context.Context, db postgres.DB, u payments.Unsettled) (Ac
 		a.Warning = "If this payment's order is unpaid, or was lost and is sent again, it takes no other card. " +
 			"Once the order's charge has found the settlement, that cannot be undone."
 	case u.Owed.Amount > 0:
-		a.Description += fmt.Sprintf(" The customer is owed %s. What you have repaid counts as refunded.", u.Owed)
+		a.Description += fmt.Sprintf(" The customer is owed %s. What you enter counts as refunded.", u.Owed)
 	}
 	switch {
 	case u.Dispute.IsInquiry():
@@ -223,7 +223,7 @@ func repaidWarning(p payments.Payment) string {
 	if p.Repaid.Amount == 0 {
 		return ""
 	}
-	return fmt.Sprintf("The customer has already been repaid %s outside Stripe. Do not pay that again.", p.Repaid)
+	return fmt.Sprintf("A repayment of %s outside Stripe is already recorded. Do not pay it twice.", p.Repaid)
 }
 
 func undoWarning(repaid money.Money) string {
@@ -240,12 +240,12 @@ func (a Approval) SettlementEffect() string {
 	if a.Action == UndoSettlement {
 		return fmt.Sprintf("Withdraws the settlement of %s. %s", a.Settlement.PaymentIntent, undoWarning(repaid))
 	}
-	return fmt.Sprintf("Records that %s was repaid outside Stripe, and that nothing more is owed on %s.",
+	return fmt.Sprintf("Records a repayment of %s outside Stripe, and that nothing more is owed on %s.",
 		repaid, a.Settlement.PaymentIntent)
 }
 
 // pendingSettlement returns a refusal for the Refund, Return and Ship forms if a request to settle a PaymentIntent
-// awaits approval, and otherwise "". The request says that the customer already has the money or the goods, so it
+// awaits approval, and otherwise "". The customer has been promised a repayment or the goods, so the request
 // counts even after it has expired.
 //
 // The condition is that of the view pending_settlements, with which package payments refuses the API and the CLI. This

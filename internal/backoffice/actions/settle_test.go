@@ -76,7 +76,7 @@ func TestSettle_EndsADebtOnceUntilItIsUndone(t *testing.T) {
 	require.Empty(t, f.Debts())
 	requireConflict(t, "Nothing is owed", f.try(settle))
 	require.Contains(t, f.describeSettle(intent).Unavailable, "Nothing is owed")
-	require.Contains(t, f.describe(actions.Refund, chargeOf(order)).Warning, "already been repaid $8.00")
+	require.Contains(t, f.describe(actions.Refund, chargeOf(order)).Warning, "A repayment of $8.00")
 
 	shown, undo := f.undoForm()
 	require.Contains(t, shown.Warning, "$8.00 recorded as repaid becomes refundable")
@@ -103,9 +103,9 @@ func TestSettle_CountsEarlierRepaymentsTowardApproval(t *testing.T) {
 	shown = f.describeSettle(intent)
 	require.True(t, shown.RequiresApproval)
 	require.Zero(t, shown.ApprovalThreshold)
-	require.Contains(t, shown.Warning, "already been repaid $6.00")
+	require.Contains(t, shown.Warning, "A repayment of $6.00")
 	settle := f.submit(f.settleForm(intent, 100))
-	require.Contains(t, settle.SettlementEffect(), "$1.00 was repaid")
+	require.Contains(t, settle.SettlementEffect(), "a repayment of $1.00")
 	require.Len(t, f.Debts(), 1)
 	require.NoError(t, f.step(f.approve, settle.ID, bob))
 

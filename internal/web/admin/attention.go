@@ -83,8 +83,8 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		"Compare the payment in Stripe with its order. Correct it there, or mark it as settled.",
 		o.link("/admin/payments/reviews", "#reviews"))
 	add(e.Orphans, "payment has", "payments have", "no order",
-		"Find out who paid. Return the payment, or mark it as settled if they have the goods or were repaid. "+
-			adviceOrphanChargeback,
+		"Find out who paid. Return the payment, or mark it as settled if they have the goods. "+
+			payments.RepaymentAdvice+" "+adviceOrphanChargeback,
 		o.link("/admin/payments/orphans", "#orphans"))
 	add(e.PendingRefunds-e.PendingOrphans, "refund has", "refunds have", "been pending for over a week",
 		advicePendingRefund,
@@ -184,7 +184,8 @@ func stuckAdvice(kind string, reason once.Reason) string {
 	case payments.ReasonAmountMismatch:
 		if kind == payments.ChargeKind {
 			return "Refund or cancel the payment in Stripe, then use Check status. The customer can then pay again. " +
-				"If the card takes no refund, repay the customer and use Mark as settled on the order's page."
+				"If the card takes no refund, repay it another way, from the order's page. " +
+				payments.RepaymentAdvice
 		}
 		return "Abandon the operation to record Stripe's amount."
 	case receipts.ReasonPossiblyDelivered:

@@ -70,7 +70,7 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	bob.post(path, with(form, "action_id", actions.NewID())).want(409, "settle")
 	require.Empty(t, f.Debts())
 	bob.get(page).want(200, "wired to Ada", "by bob, $8.00 of $9.00 repaid")
-	bob.get(refund).want(200, "up to $28.00", "already been repaid $8.00")
+	bob.get(refund).want(200, "up to $28.00", "A repayment of $8.00")
 
 	path, form = bob.openForm(page, undoLink)
 	bob.get(path).want(200, "would pay them twice")
@@ -108,8 +108,8 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 	ada.post(ada.openForm(page, settleLink, "amount", "6.00")).want(303)
 	f.loseRefund(order, 500) // over the limit only together with the first repayment
 	path, form := ada.openForm(page, settleLink, "amount", "1.00")
-	ada.get(path).want(200, "already been repaid $6.00")
-	ada.get("/admin/payments/owed").want(200, "already been repaid $6.00")
+	ada.get(path).want(200, "A repayment of $6.00")
+	ada.get("/admin/payments/owed").want(200, "A repayment of $6.00")
 
 	refund := bob.post(refundURL(order), newForm("amount", "5.00")).redirect()
 	ada.post(path, form).want(409, "bob has requested “Refund”")
@@ -118,7 +118,7 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 	request := ada.post(path, form).redirect()
 	ada.post(path, with(form, "action_id", actions.NewID())).want(409, "ada has requested “Mark as settled”")
 	ada.get(refundURL(order)).want(200, "ada has requested “Mark as settled”")
-	bob.get(request).want(200, "Mark as settled $5.00", "$1.00 was repaid")
+	bob.get(request).want(200, "Mark as settled $5.00", "a repayment of $1.00")
 	require.Len(t, f.Debts(), 1)
 	bob.post(request, approve).want(303)
 	ada.get(page).want(200, "by ada, $1.00 of $5.00 repaid")
