@@ -81,6 +81,14 @@ func FindSettlement(ctx context.Context, db postgres.DB, id int64) (Settlement, 
 	return s, err
 }
 
+// FirstSettlementSince returns a PaymentIntent's first settlement at or after a time, even if it was undone. It returns
+// the zero value if there is none.
+func FirstSettlementSince(ctx context.Context, db postgres.DB, intent string, since time.Time) (Settlement, error) {
+	s, _, err := firstRow(querySettlements(ctx, db,
+		"provider_ref = $1 AND settled_at >= $2 ORDER BY settled_at", intent, since))
+	return s, err
+}
+
 // LockSettlement is like FindSettlement, and takes the locks of [LockUnsettled].
 func LockSettlement(ctx context.Context, tx pgx.Tx, id int64) (Settlement, error) {
 	s, err := FindSettlement(ctx, tx, id)

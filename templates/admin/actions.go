@@ -156,11 +156,12 @@ type AuditRow struct {
 // AuditEntryView is the data of AuditEntryPage.
 type AuditEntryView struct {
 	Shell
-	Row     AuditRow
-	Changes []AuditChange
-	Notice  ui.Notice
-	Result  *OperationRow // the operation that the action created or changed, as it is now; may be nil
-	Links   []ui.Link     // where to go next
+	Reminder ui.Notice // optional; whether to repay the customer now
+	Row      AuditRow
+	Changes  []AuditChange
+	Notice   ui.Notice
+	Result   *OperationRow // the operation that the action created or changed, as it is now; may be nil
+	Links    []ui.Link     // where to go next
 }
 
 // AuditChange is a field that an action changed.
@@ -187,6 +188,7 @@ type Approval struct {
 // ApprovalView is the data of ApprovalPage.
 type ApprovalView struct {
 	Shell
+	Reminder      ui.Notice // optional; whether to repay the customer now
 	Row           Approval
 	Order         OrderFacts
 	CannotApprove string // reason; empty if the current user can approve

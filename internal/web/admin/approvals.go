@@ -118,6 +118,9 @@ func (a *Admin) renderApproval(c *gin.Context, submitErr error) error {
 	if r.IsSettlement() {
 		v.Row.Effect, v.Row.OperationURL = r.SettlementEffect(), settlementSubjectURL(r.SubjectType, r.SubjectID)
 	}
+	if v.Reminder, err = a.reminderForRequest(c.Request.Context(), r); err != nil {
+		return err
+	}
 	if r.Consent != "" {
 		v.Row.Effect = "Sends the request again, and withdraws any request to abandon it. " +
 			"The requester has stated: “" + actions.ConsentStatement + "”"

@@ -148,6 +148,14 @@ func (a *Admin) auditEntryPage(c *gin.Context) error {
 	case doneBefore:
 		v.Notice = alreadySubmitted("")
 	}
+	if actions.Name(e.Action) == actions.MarkSettled && !v.Notice.Empty() { // a confirmation, not a visit to the log
+		id, _ := strconv.ParseInt(fmt.Sprint(e.After["settlement"]), 10, 64)
+		settled, err := payments.FindSettlement(c.Request.Context(), a.Pool, id)
+		if err != nil {
+			return err
+		}
+		v.Reminder = repaymentReminder(settled)
+	}
 	if v.Result, err = a.actionResult(c.Request.Context(), e); err != nil {
 		return err
 	}
@@ -188,8 +196,7 @@ func nextStepText(e audit.Entry) string {
 	case name == actions.EraseCustomer:
 		return "The customer's name, email and address were removed."
 	case name == actions.MarkSettled:
-		return "The payment is settled. Nothing was sent to Stripe. If you entered a repayment that you have not " +
-			"made yet, make it now."
+		return "The payment is settled. Nothing was sent to Stripe."
 	case name == actions.UndoSettlement:
 		return "Whatever is still unresolved is on the overview again. Nothing was sent to Stripe."
 	case name == actions.MarkDelivered:

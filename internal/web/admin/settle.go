@@ -13,6 +13,7 @@ import (
 	"shop/internal/payments"
 	"shop/internal/platform/apperr"
 	views "shop/templates/admin"
+	"shop/templates/ui"
 )
 
 const settlementsPath = "/admin/payments/settlements"
@@ -97,4 +98,34 @@ func settlementRequest(c *gin.Context, params actions.SettlementParams) actions.
 		ID: form.Get(tokenField), Actor: actorOf(c), Reason: form.Get("reason"), Version: form.Get("version"),
 		Settlement: params,
 	}
+}
+
+// repaymentReminder says who must pay a settlement's repayment, if it has one. The settlement has ended the alert, so
+// nothing else will remind them. It names the payer because an approver sees it too, and must not pay as well.
+func repaymentReminder(s payments.Settlement) ui.Notice {
+	switch {
+	case s.Repaid.Amount == 0:
+		return ui.Notice{}
+	case s.UndoneAt != nil:
+		return ui.Notice{Kind: ui.NoticeWarn, Title: "Do not pay", Text: "This settlement has been undone."}
+	}
+	return ui.Notice{
+		Kind: ui.NoticeWarn, Title: fmt.Sprintf("%s must repay %s, unless that is done", s.SettledBy, s.Repaid),
+		Text: "If that is you, pay the customer now. If it is not, tell " + s.SettledBy + ", and do not pay. " +
+			"The shop sends no money and no further reminder.",
+	}
+}
+
+// reminderForRequest tells the requester of a repayment whether to pay. It is empty for other requests.
+func (a *Admin) reminderForRequest(ctx context.Context, r actions.Approval) (ui.Notice, error) {
+	switch {
+	case r.Action != actions.MarkSettled || r.Settlement.Repaid == 0 || r.State == actions.ApprovalRejected:
+		return ui.Notice{}, nil
+	case r.State == actions.ApprovalPending:
+		return ui.Notice{Kind: ui.NoticeWarn, Title: "Do not pay yet", Text: r.RequestedName +
+			" must wait, and pay the customer only once this page shows that the request is approved."}, nil
+	}
+	// An approval stores the decision and then the settlement, in one transaction.
+	s, err := payments.FirstSettlementSince(ctx, a.Pool, r.Settlement.PaymentIntent, *r.DecidedAt)
+	return repaymentReminder(s), err
 }

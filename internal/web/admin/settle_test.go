@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,8 +66,8 @@ func TestSettleForm_SettlesADebtOnceAndUndoesIt(t *testing.T) {
 	require.Equal(t, "8.00", bob.post(path, with(form, "reason", " ")).wantInvalid("reason").value("#amount"))
 	require.Len(t, f.Debts(), 1)
 
-	bob.get(bob.post(path, form).redirect()).want(200, "Marked as settled", "wired to Ada")
-	bob.get(bob.post(path, form).redirect()).want(200, "Already submitted")
+	bob.get(bob.post(path, form).redirect()).want(200, "Marked as settled", "wired to Ada", "bob must repay $8.00")
+	bob.get(bob.post(path, form).redirect()).want(200, "Already submitted", "bob must repay $8.00")
 	bob.post(path, with(form, "action_id", actions.NewID())).want(409, "settle")
 	require.Empty(t, f.Debts())
 	bob.get(page).want(200, "wired to Ada", "by bob, $8.00 of $9.00 repaid")
@@ -127,6 +128,32 @@ func TestSettleForm_NeedsTheApprovalOfARefund(t *testing.T) {
 	require.Empty(t, f.Debts())
 	bob.post(request, approve).want(303)
 	require.Len(t, f.Debts(), 1)
+}
+
+func TestSettleRequest_TellsItsRequesterWhenToPay(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, bob, page := f.newUser("ada", auth.Operator), f.newUser("bob", auth.Operator), orderPage(f.owed(1200))
+	notices := func(path string) string { return strings.Join(ada.get(path).texts("main .notice-title"), "; ") }
+	settle := func(amount string) string {
+		return ada.post(ada.openForm(page, settleLink, "amount", amount)).redirect()
+	}
+
+	rejected := settle("12.00")
+	bob.post(rejected, reject).want(303)
+	request := settle("11.00")
+	require.Equal(t, "Pending approval; Do not pay yet", notices(request))
+	bob.get(bob.post(request, approve).redirect()).want(200, "tell ada, and do not pay")
+	require.Equal(t, "Approved by bob; ada must repay $11.00, unless that is done", notices(request))
+	require.Equal(t, "Rejected by bob", notices(rejected))
+
+	undo := ada.post(ada.openForm(page, undoLink)).redirect()
+	require.Equal(t, "Pending approval", notices(undo))
+	bob.post(undo, approve).want(303)
+	goods := settle("0")
+	require.Equal(t, "Pending approval", notices(goods))
+	require.Equal(t, "Action recorded", notices(bob.post(goods, approve).redirect()))
+	require.Equal(t, "Approved by bob; Do not pay", notices(request))
 }
 
 func TestOrderPage_SettlesDuplicates(t *testing.T) {
