@@ -44,7 +44,7 @@ func TestDemo_FailedRefundCanBeSettled(t *testing.T) {
 	b.waitUntil("!" + element(owed))
 
 	b.open(o.path())
-	require.Regexp(t, `Repaid another way\s+−\$18\.00`, b.property("main", "innerText"))
+	require.Regexp(t, `Repayment arranged\s+−\$18\.00`, b.property("main", "innerText"))
 	d.waitForRow(t, `receipts WHERE kind = 'refund_failed'`)
 	d.requireInvariants(t)
 }

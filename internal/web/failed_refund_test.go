@@ -28,7 +28,7 @@ func TestOrderPage_AfterFailedRefund(t *testing.T) {
 		{"refund failed", owed, "Refund Failed$10.00"},
 		{"refund failed request", replaced, "Refund Failed$10.00 Refund Pending−$10.00"},
 		{"refund failed refund", replaced, "Refund Failed$10.00 Refunded−$10.00"},
-		{"refund failed repay", replaced, "Refund Failed$10.00 Repaid another way−$10.00"},
+		{"refund failed repay", replaced, "Refund Failed$10.00 Repayment arranged−$10.00"},
 		{"refund failed waive", notOwed, "Refund Failed$10.00"},
 		{"refund failed needs_response", disputed, "Refund Failed$10.00"},
 		{"refund failed needs_response won", owed, "Refund Failed$10.00"},

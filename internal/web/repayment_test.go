@@ -26,8 +26,8 @@ func TestRepayment_CountsAsRefunded(t *testing.T) {
 	f.Succeed(f.RequestRefund(order, "rfd_2", 2600))
 
 	page := v.visitor().open("/orders/" + order.PublicID).Text()
-	require.Regexp(t, `Order refunded.*We could not refund \$10\.00 to your card`, page)
-	require.Regexp(t, `Refunded−\$26\.00\s*Repaid another way−\$10\.00`, page)
+	require.Regexp(t, `Repayment arranged.*We could not refund \$10\.00 to your card, so we have arranged`, page)
+	require.Regexp(t, `Refunded−\$26\.00\s*Repayment arranged−\$10\.00`, page)
 	require.NotContains(t, page, settlement.Note)
 
 	d := &dashboard{visitor: v}

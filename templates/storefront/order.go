@@ -174,6 +174,9 @@ const settledText = "Our staff handled this order separately, and nothing more i
 	"If you receive neither your order nor your money, contact us."
 
 func (v OrderView) heading() string {
+	if v.FullyRefunded && v.Repaid.Amount > 0 {
+		return "Repayment arranged"
+	}
 	if v.FullyRefunded {
 		return "Order refunded"
 	}
@@ -188,8 +191,9 @@ func (v OrderView) heading() string {
 
 func (v OrderView) text() string {
 	if v.FullyRefunded && v.Repaid.Amount > 0 {
-		return "Your payment was refunded in full. We could not refund " + v.Repaid.Format() +
-			" to your card, so we repaid it another way."
+		// A repayment is recorded before it is sent, and the shop never learns when it arrives.
+		return "We could not refund " + v.Repaid.Format() + " to your card, so we have arranged to repay it " +
+			"another way. If it does not arrive, contact us."
 	}
 	if v.FullyRefunded {
 		return "Your payment was refunded in full. It may take 5-10 business days to appear on your statement."

@@ -312,7 +312,7 @@ func OrderPage(v OrderView) templ.Component {
 				}
 			}
 			if v.Repaid.Amount > 0 {
-				templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 28, "<div class=\"adjustment\"><dt>Repaid another way</dt><dd>−")
+				templ_7745c5c3_Err = templruntime.WriteString(templ_7745c5c3_Buffer, 28, "<div class=\"adjustment\"><dt>Repayment arranged</dt><dd>−")
 				if templ_7745c5c3_Err != nil {
 					return templ_7745c5c3_Err
 				}
