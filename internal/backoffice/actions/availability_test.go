@@ -74,9 +74,9 @@ func TestDescribe_StatesTheRisksOfAnAction(t *testing.T) {
 		{actions.Retry, webhook, "same idempotency key", "duplicate"},
 		{actions.Retry, unknown(webhook), "duplicate with the same webhook-id", "SMTP"},
 
-		{actions.CheckStatus, charge, "continues the operation", "cancel"},
+		{actions.CheckStatus, charge, "can send it", "cancel"},
 		{actions.CheckStatus, unsent(charge), "No request to Stripe", "continues"},
-		{actions.CheckStatus, unknown(unsent(charge)), "continues the operation", "No request"},
+		{actions.CheckStatus, unknown(unsent(charge)), "can send it", "No request"},
 		{actions.CheckStatus, expired(charge), "if Stripe now shows one", "continues"},
 		{actions.CheckStatus, abandoned(charge), "tries again to cancel", "moves"},
 		{actions.ReleaseLease, abandoned(crashed(charge)), "tries again to cancel", "moves"},

@@ -54,7 +54,8 @@ var checkStatus = definition{
 	name:    CheckStatus,
 	applies: target.movesMoney,
 	describe: func(t target) Action {
-		a := t.nextAttempt("Fetches the outcome from Stripe, and continues the operation if that is safe.")
+		a := t.nextAttempt("Fetches the outcome from Stripe. If Stripe has not carried out the request, " +
+			"this can send it, as Retry does.")
 		switch {
 		case t.beingAbandoned():
 			a = Action{Description: "Fetches the outcome from Stripe, and tries again to cancel the operation."}
