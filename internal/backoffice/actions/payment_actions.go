@@ -101,7 +101,7 @@ var refund = definition{
 		// A stuck refund is still sent when someone retries it. A second request for the same money would have another
 		// idempotency key, so both would be paid.
 		if i := slices.IndexFunc(t.refunds, func(r payments.Refund) bool { return r.Stuck }); i >= 0 {
-			a := unavailable("A refund of %s is stuck, and can still be paid. Retry or abandon that refund instead "+
+			a := unavailable("A refund of %s is stuck, and can still be paid. Follow that refund's advice instead "+
 				"of requesting another, or the customer could be refunded twice.", t.refunds[i].Amount)
 			a.BlockedBy = t.refunds[i].OpKey
 			return a

@@ -166,11 +166,15 @@ func stuckAdvice(kind string, reason once.Reason) string {
 			"may still take effect, so check the provider's request log first."
 	case once.ReasonTransactionEnded:
 		return "Check whether the request's changes were saved, then abandon it."
-	case payments.ReasonPermissionDenied:
-		if kind == payments.RefundKind {
-			return "Grant that permission in Stripe, then retry. To refund in Stripe instead, abandon it first."
+	case payments.ReasonPermissionDenied: // Abandon also calls Stripe, and may need the same permission
+		advice := "Grant that permission in Stripe, then retry."
+		if effects.KindNamed(kind).MovesMoney {
+			advice += " If cancellation has been requested, use Check status instead of Retry, which would withdraw it."
 		}
-		return "Grant that permission in Stripe, then retry."
+		if kind == payments.RefundKind {
+			advice += " Do not refund in Stripe while this refund is stuck."
+		}
+		return advice
 	case payments.ReasonNotPaid: // the error, which is shown before the advice, names the cause
 		return "Hold the parcel. Once that cause has ended, ship the order again. If it cannot end, abandon the " +
 			"shipment."

@@ -238,3 +238,19 @@ func TestExpiredRequest_NeedsAttentionUntilItIsRejected(t *testing.T) {
 	ada.post("/admin/approvals/act_1", reject).want(303)
 	require.Zero(t, ada.get("/admin").count(menu+", #tasks"))
 }
+
+func TestAdvice_FinishesAnAbandonThatWasDeniedAPermission(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, order := f.newUser("ada", auth.Operator), f.Paid()
+	refund := f.RequestRefund(order, "rfd_1", 400)
+	f.stick(refund)
+
+	f.Fault("permission_denied", "POST /v1/payment_intents/{id}", 1)
+	require.Equal(t, payments.ReasonPermissionDenied, f.Abandon(refund).Reason)
+	for _, path := range []string{"/admin", orderPage(order), operationPage(refund)} {
+		require.NotContains(t, ada.get(path).want(200, "use Check status instead").Text(), "abandon it", path)
+	}
+	ada.post(operationPage(refund)+"/actions/check_status", newForm()).want(303)
+	require.Equal(t, once.Canceled, f.Run(refund).Outcome)
+}
