@@ -84,6 +84,12 @@ func reasonLabel(kind string, reason once.Reason) string {
 
 func tooLateToAbandon(op once.Operation) bool { return op.CancelRequested && op.Succeeded() }
 
+// awaitsAuthentication reports whether op is a charge that waits for 3D Secure. Its DueAt is then not the time of a
+// retry, but the time at which the charge is canceled.
+func awaitsAuthentication(op once.Operation) bool {
+	return op.Kind == payments.ChargeKind && payments.RequiresAction(op)
+}
+
 // statusLabel qualifies an operation's state, such as "Outcome unknown". It may be empty.
 func statusLabel(op once.Operation) string {
 	switch {
@@ -150,8 +156,7 @@ func explainNextStep(op once.Operation, now time.Time) string {
 		return "If no worker claims it by " + due + ", the sweeper requeues it."
 	case op.State == once.Running:
 		return "Unless the lease is renewed, it expires at " + due + " and another worker takes over."
-	case op.State == once.Waiting && op.Reason == payments.ReasonRequiresAction &&
-		effects.KindNamed(op.Kind).MovesMoney:
+	case awaitsAuthentication(op):
 		return "If the customer has not authenticated by " + due + ", the payment is canceled."
 	case op.State == once.Waiting && isPendingRefund(op.Kind, op.Reason):
 		return "It will be checked again at " + due + ". " + advicePendingRefund

@@ -351,6 +351,9 @@ func amountOf(params json.RawMessage) money.Money {
 func stateCell(op once.Operation) cell {
 	c := withCountdown(badgeCell(string(op.State)), "retry", dueAtIf(op, once.Waiting))
 	c.Extra, c.Note = string(op.Outcome), statusLabel(op)
+	if awaitsAuthentication(op) {
+		c.UntilLabel = "cancellation"
+	}
 	if op.State != once.Done {
 		c.At = stateSince(op)
 	}

@@ -31,13 +31,20 @@ import (
 func (o orderData) paymentStat() views.Stat {
 	s := views.Stat{Label: "Payment", Text: o.Total.Format()}
 	settledOrphan := slices.ContainsFunc(o.settlements, func(s payments.Settlement) bool { return s.Orphan })
+	authenticating := slices.IndexFunc(o.ops, awaitsAuthentication)
 	switch {
 	case o.exceptions.Orphans+o.exceptions.Reviews > 0 || settledOrphan:
 		s.Note, s.Tone = "Stripe's records differ from the order's. See below.", ui.NoticeWarn
+	case len(o.payments) == 0 && authenticating >= 0:
+		s.Note = "Unless they complete 3D Secure, the payment of " + s.Text + " will be canceled on"
+		s.Text, s.Time = "Waiting for the customer", deref(o.ops[authenticating].DueAt)
 	case len(o.payments) == 0 && o.State == orders.Placed:
 		s.Text, s.Note = "In progress", "The card may already have been charged "+s.Text+"."
 	case len(o.payments) == 0:
 		s.Text, s.Note = "Unpaid", "No payment of "+s.Text+" is recorded."
+		if o.Reason != "" {
+			s.Note += " The customer was told: “" + o.Reason + "”"
+		}
 	case len(o.payments) > 1:
 		var each []string
 		for _, p := range o.payments {

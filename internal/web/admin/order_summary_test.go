@@ -3,11 +3,14 @@ package admin_test
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"shop/internal/backoffice/auth"
 	"shop/internal/orders"
+	"shop/templates/ui"
 )
 
 // card returns the lines of a card in an order's summary, separated by " | ".
@@ -31,4 +34,59 @@ func TestRefundsCard_ShowsACanceledRefundUntilAnotherFollows(t *testing.T) {
 	f.RefundInStripe(tip, 500)
 	f.Notify("refund.created", tip)
 	require.Equal(t, "$5.00 refunded | $8.00 canceled", vic.card(order, "Refunds"))
+}
+
+func TestPaymentCard_DescribesEachState(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	vic := f.newUser("vic", auth.Viewer)
+
+	released, partial, tipped := f.Authorized(), f.Authorized(), f.Paid()
+	f.Succeed(f.RequestVoid(released, "void_1"))
+	f.Succeed(f.RequestCapture(partial, "cap_1", 2000))
+	f.Succeed(f.RequestCharge(tipped, "pay_tip", "tip", 500))
+
+	declined, charge := f.Place("pm_card_visa_chargeDeclinedInsufficientFunds")
+	f.Run(charge)
+	waiting, charge := f.Place("pm_card_threeDSecure2Required")
+	cancelAt := *f.Run(charge).DueAt
+	require.WithinDuration(t, f.Op(charge).UpdatedAt.Add(15*time.Minute), cancelAt, time.Minute)
+
+	reviewed, duplicated, settled := f.Paid(), f.Paid(), f.Paid()
+	f.addDuplicateRefund(reviewed)
+	payAgain := func(o orders.Order) string {
+		intent := f.PayInStripe("metadata[order_id]=" + o.PublicID + "&metadata[payment_id]=" + o.PublicID)
+		require.NoError(t, f.Service.SyncIntent(t.Context(), intent))
+		return intent
+	}
+	payAgain(duplicated)
+	_, err := f.Settle(payAgain(settled), 0)
+	require.NoError(t, err)
+
+	unknown, charge := f.Place("pm_card_visa")
+	f.LoseResponse(charge, "POST /v1/payment_intents/{id}/confirm")
+
+	const differs = "$36.00 | Stripe's records differ from the order's. See below."
+	for name, tt := range map[string]struct {
+		order orders.Order
+		want  string
+	}{
+		"paid":            {f.Paid(), "$36.00 | Charged once."},
+		"authorized":      {f.Authorized(), "$36.00 | Authorized once, and not captured yet."},
+		"released":        {released, "Released | The authorization of $36.00 was voided or has expired."},
+		"partial capture": {partial, "$20.00 of $36.00 | Charged once."},
+		"tip":             {tipped, "2 payments | Charged: order $36.00, tip $5.00."},
+		"lost response":   {unknown, "In progress | The card may already have been charged $36.00."},
+		"review":          {reviewed, differs},
+		"orphan":          {duplicated, differs},
+		"settled orphan":  {settled, differs},
+		"declined": {declined, "Unpaid | No payment of $36.00 is recorded. " +
+			"The customer was told: “Your card has insufficient funds.”"},
+		"3D Secure": {waiting, "Waiting for the customer | Unless they complete 3D Secure, the payment of $36.00 " +
+			"will be canceled on | " + ui.Timestamp(t.Context(), cancelAt)},
+	} {
+		assert.Equal(t, tt.want, vic.card(tt.order, "Payment"), name)
+	}
+	assert.Contains(t, vic.get(orderPage(waiting)).Find("#operations").Text(), "cancellation")
+	assert.Contains(t, vic.get(orderPage(unknown)).Find("#operations").Text(), "retry")
 }

@@ -208,10 +208,6 @@ func TestOrderPage_SaysWhereTheMoneyIs(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	ada, lost, refunding := f.newUser("ada", auth.Operator), f.Paid(), f.Paid()
-	unknown, charge := f.Place("pm_card_visa")
-	f.LoseResponse(charge, "POST /v1/payment_intents/{id}/confirm")
-	ada.get(orderPage(unknown)).want(200, "may already have been charged $36.00")
-
 	f.SetDispute(f.IntentID(lost), "lost", 0)
 	f.Notify("charge.dispute.closed", f.IntentID(lost))
 	ada.get(orderPage(lost)).want(200, "$36.00 charged back", "Will not ship")
