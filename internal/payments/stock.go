@@ -70,6 +70,9 @@ var Unshipped = orders.Condition(`shipped_at IS NULL AND state IN ('authorized',
 	AND (state = 'authorized' OR NOT ` + fullyRefunded("orders.id", refundScope{pending: true}) + `)
 	AND NOT EXISTS (SELECT FROM disputes d WHERE d.order_id = orders.id AND d.state = 'lost')`)
 
+// GoodsRefunded selects the paid orders whose payments, apart from tips, have been refunded or repaid in full.
+var GoodsRefunded = orders.Condition(`state = 'paid' AND ` + fullyRefunded("orders.id", refundScope{}))
+
 // OnHold selects the orders that cannot ship for now: a request awaits approval (see [CheckNoPendingRequest]), or a
 // full refund is pending, owed or awaits approval (see [CheckNotRefunded]).
 //

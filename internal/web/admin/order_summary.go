@@ -131,9 +131,6 @@ func (o orderData) refundStat() views.Stat {
 
 func (o orderData) shipmentStat() views.Stat {
 	state := o.shipmentCell()
-	if state.Text == "" && o.undone() {
-		state.Text = "will not ship"
-	}
 	return views.Stat{
 		Label: "Shipment", Text: ui.Label(cmp.Or(state.Text, "not shipped")), Tone: state.Tone,
 		Note: o.Shipment.Tracking.String(), Time: deref(o.Shipment.ShippedAt),

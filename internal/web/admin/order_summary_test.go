@@ -90,3 +90,37 @@ func TestPaymentCard_DescribesEachState(t *testing.T) {
 	assert.Contains(t, vic.get(orderPage(waiting)).Find("#operations").Text(), "cancellation")
 	assert.Contains(t, vic.get(orderPage(unknown)).Find("#operations").Text(), "retry")
 }
+
+func TestShipment_IsTheSameInListsAndOnTheOrder(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	vic := f.newUser("vic", auth.Viewer)
+	refunded, tipKept, voided, partial, shipped := f.Paid(), f.Paid(), f.Authorized(), f.Paid(), f.Paid()
+	f.Succeed(f.RequestShipment(shipped))
+	f.Succeed(f.RequestVoid(voided, "void_1"))
+	f.Succeed(f.RequestRefund(partial, "rfd_1", 3500))
+	for _, order := range []orders.Order{refunded, tipKept, shipped} {
+		refund := f.RequestRefund(order, "rfd_"+order.SubjectID(), 3600)
+		if order.ID == tipKept.ID {
+			f.Succeed(f.RequestCharge(order, "pay_tip", "tip", 500))
+		}
+		f.Succeed(refund)
+	}
+
+	for name, tt := range map[string]struct {
+		order      orders.Order
+		list, card string
+	}{
+		"refunded":       {refunded, "will not ship", "Will not ship"},
+		"tip kept":       {tipKept, "will not ship", "Will not ship"},
+		"voided":         {voided, "will not ship", "Will not ship"},
+		"partial refund": {partial, "–", "Not shipped"},
+		"authorized":     {f.Authorized(), "–", "Not shipped"},
+		"shipped":        {shipped, "shipped", "Shipped"},
+	} {
+		list := vic.get("/admin/orders?q=" + tt.order.SubjectID())
+		assert.Equal(t, []string{tt.list}, list.texts("[data-label=Shipment]"), name)
+		assert.Contains(t, vic.card(tt.order, "Shipment"), tt.card, name)
+	}
+	require.Subset(t, vic.json(orderPage(refunded)), map[string]any{"shipment": nil})
+}

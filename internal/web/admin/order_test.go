@@ -182,7 +182,7 @@ func TestPages_ShowThatASuccessfulRefundHasSinceFailed(t *testing.T) {
 	require.NoError(t, err)
 	ada.get(refund).want(200, "did not reach the customer", "Nothing is listed as owed")
 	page = ada.get(orderPage(order)).want(200, "$36.00 repaid outside Stripe")
-	require.Equal(t, []string{"paid"}, page.texts(".admin-head .badge"))
+	require.Equal(t, []string{"paid", "will not ship"}, page.texts(".admin-head .badge"))
 }
 
 func TestOrders_ShowWhetherTheShipmentIsHeldOrDone(t *testing.T) {

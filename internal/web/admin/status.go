@@ -24,6 +24,7 @@ type orderStatus struct {
 	disputes payments.Disputes
 
 	refunded, fullyRefunded bool // see payments.RefundedOrders
+	goodsRefunded           bool // see payments.GoodsRefunded
 	onHold                  bool // see payments.OnHold
 	shipmentAbandoned       bool
 }
@@ -42,19 +43,22 @@ func (a *Admin) orderStatuses(ctx context.Context, list ...orders.Order) ([]orde
 	disputes, disputesErr := payments.DisputesByOrder(ctx, a.Pool, numbers...)
 	held, heldErr := orders.Numbers(ctx, a.Pool,
 		orders.Filter{IDs: numbers, Condition: payments.OnHold, Limit: len(list)})
+	goodsRefunded, goodsErr := orders.Numbers(ctx, a.Pool,
+		orders.Filter{IDs: numbers, Condition: payments.GoodsRefunded, Limit: len(list)})
 	shipments, shipmentsErr := opstore.NewQueries(a.Pool).List(ctx, opstore.Filter{Keys: failedShipments})
 
 	statuses := make([]orderStatus, len(list))
 	for i, o := range list {
 		s := orderStatus{Order: o, refunds: refunds[o.ID], disputes: disputes[o.ID]}
 		s.fullyRefunded, s.refunded = refunded[o.ID]
+		s.goodsRefunded = slices.Contains(goodsRefunded, o.SubjectID())
 		s.onHold = slices.Contains(held, o.SubjectID())
 		s.shipmentAbandoned = slices.ContainsFunc(shipments, func(op once.Operation) bool {
 			return op.SubjectID == o.SubjectID() && op.State == once.Done && !op.Succeeded()
 		})
 		statuses[i] = s
 	}
-	return statuses, errors.Join(refundsErr, refundedErr, disputesErr, heldErr, shipmentsErr)
+	return statuses, errors.Join(refundsErr, refundedErr, disputesErr, heldErr, goodsErr, shipmentsErr)
 }
 
 // orderStatus returns the status of the order with the given number, or a NotFound error.
@@ -100,10 +104,12 @@ func (o orderStatus) shipmentHeld() bool {
 // undone reports whether the sale has been reversed, so that there is nothing to ship.
 func (o orderStatus) undone() bool {
 	lost := slices.ContainsFunc(o.disputes, func(d payments.Dispute) bool { return d.State == "lost" })
-	return lost || o.fullyRefunded || o.State == orders.Canceled
+	return lost || o.goodsRefunded || o.State == orders.Canceled
 }
 
-// shipmentCell is empty for an order whose shipment is neither requested nor held.
+const willNotShip = "will not ship"
+
+// shipmentCell is empty for an order that is unpaid or awaits packing.
 func (o orderStatus) shipmentCell() cell {
 	c := badgeCell(o.Shipment.State)
 	switch {
@@ -111,6 +117,8 @@ func (o orderStatus) shipmentCell() cell {
 		c.Text, c.Tone = "abandoned", ""
 	case o.shipmentHeld():
 		c.Text, c.Badge, c.Tone = "held", true, ui.NoticeDanger
+	case o.Shipment.State == "" && o.undone():
+		c.Text, c.Badge = willNotShip, true
 	}
 	return c
 }
@@ -121,7 +129,7 @@ func (o orderStatus) badges() []cell {
 	if !shipment.Badge {
 		return []cell{o.stateCell()}
 	}
-	if o.Shipment.State != orders.Shipped {
+	if o.Shipment.State != orders.Shipped && shipment.Text != willNotShip {
 		shipment.Text = "shipment " + shipment.Text
 	}
 	return []cell{o.stateCell(), shipment}
