@@ -41,9 +41,13 @@ var ship = definition{
 			description += " If the payment is in doubt, this accepts the reasons that the shipment shows."
 		}
 		a := Action{Description: description, Amount: capturable, Irreversible: capturable.Amount > 0}
+		if o := t.order; o.State == orders.Paid && o.AmountCaptured.Amount < o.Total.Amount {
+			a.Warning = fmt.Sprintf("Only %s of the order's %s was captured. Shipping does not charge the rest.\n",
+				o.AmountCaptured, o.Total)
+		}
 		if t.debt.Amount.Amount > 0 {
-			a.Warning = fmt.Sprintf("The customer is owed %s from a refund that failed. Shipping does not change that.",
-				t.debt.Amount)
+			a.Warning += fmt.Sprintf(
+				"The customer is owed %s from a refund that failed. Shipping does not change that.", t.debt.Amount)
 		}
 		return a
 	},

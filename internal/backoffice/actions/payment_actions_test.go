@@ -100,6 +100,18 @@ func TestShip_DescribesEachStateOfTheOrder(t *testing.T) {
 	requireConflict(t, "already shipped", f.try(ship))
 }
 
+// See https://github.com/woocommerce/woocommerce-gateway-stripe/issues/357.
+func TestShip_NamesAPartialCapture(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	order := f.Authorized()
+	require.Empty(t, f.describe(actions.Ship, chargeOf(order)).Warning)
+	f.Succeed(f.RequestCapture(order, "cap_1", 2000))
+	require.Contains(t, f.describe(actions.Ship, chargeOf(order)).Warning, "Only $20.00 of the order's $36.00")
+	f.Succeed(f.RequestCharge(order, "pay_rest", payments.Balance, 1600))
+	require.Empty(t, f.describe(actions.Ship, chargeOf(order)).Warning)
+}
+
 func TestAbandon_FailsAShipmentOnlyIfItIsStuck(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
