@@ -62,14 +62,14 @@ func (f Filter) where() (string, pgx.NamedArgs) {
 	}
 	return where, pgx.NamedArgs{
 		"merchant": f.Merchant, "state": f.State, "email": StoredEmail(f.Email), "text": text.value,
-		"last_character": string(unicode.MaxRune),
-		"ids":            f.IDs, "public_ids": f.PublicIDs, "after": f.After, "limit": f.Limit,
+		"name": text.name, "last_character": string(unicode.MaxRune),
+		"ids": f.IDs, "public_ids": f.PublicIDs, "after": f.After, "limit": f.Limit,
 	}
 }
 
 func (f Filter) query(columns string) (string, pgx.NamedArgs) {
 	where, args := f.where()
-	if isNameSearch(f.Text) {
+	if parseSearch(f.Text).byName() {
 		return f.nameQuery(columns), args
 	}
 	order := postgres.NewestFirst("orders.id", f.PublicIDs != nil || f.Email != "" || strings.TrimSpace(f.Text) != "")

@@ -1,41 +1,59 @@
 package orders
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"golang.org/x/text/width"
 
 	"shop/internal/platform/postgres"
 )
 
-// nameBegins matches the names that begin with @text, in any letter case. Unlike LIKE, a range gives no character a
+// nameBegins matches the names that begin with @name, in any letter case. Unlike LIKE, a range gives no character a
 // special meaning, and can use the index orders_name in a generic plan. The index's migration explains fold_name.
-const nameBegins = `fold_name(name) COLLATE "C" BETWEEN fold_name(@text) AND fold_name(@text) || @last_character`
+const nameBegins = `fold_name(name) COLLATE "C" BETWEEN fold_name(@name) AND fold_name(@name) || @last_character`
+
+// labeledReference matches an order's number or ID with the words and punctuation that pages and emails put around it.
+var labeledReference = regexp.MustCompile(`(?i)^(?:order(?: id)?)?[ :#]*(\d+|ord_\w+)[.,]?$`)
+
+// NormalizeSearch prepares typed or pasted text for a search. It reduces a reference such as "Order #1001" or
+// "Order ID: ord_…" to the number or ID. Any other text is only trimmed and converted from full width.
+func NormalizeSearch(text string) string {
+	text = width.Fold.String(text)
+	if match := labeledReference.FindStringSubmatch(strings.Join(strings.Fields(text), " ")); match != nil {
+		return match[1]
+	}
+	return strings.TrimSpace(text)
+}
 
 // search is a parsed Filter.Text.
 type search struct {
 	condition string // SQL; empty if the text is blank
-	value     any    // the condition's argument @text
+	value     any    // the condition's argument @text; nil if only names are searched
+	name      string // its argument @name
 }
 
-func parseSearch(text string) search {
-	text = strings.TrimSpace(width.Fold.String(text))
-	switch number, err := strconv.ParseInt(strings.TrimPrefix(text, "#"), 10, 64); {
+func parseSearch(typed string) search {
+	text := NormalizeSearch(typed)
+	switch number, err := strconv.ParseInt(text, 10, 64); {
 	case text == "":
 		return search{}
+	case err == nil && strings.ContainsFunc(typed, unicode.IsLetter): // "Order 66" may also begin a name
+		return search{condition: "(id = @text OR " + nameBegins + ")", value: number, name: strings.TrimSpace(typed)}
 	case err == nil:
-		return search{"id = @text", number}
+		return search{condition: "id = @text", value: number}
 	case strings.Contains(text, "@"):
-		return search{"lower(email) = lower(@text)", StoredEmail(text)}
+		return search{condition: "lower(email) = lower(@text)", value: StoredEmail(text)}
 	case strings.HasPrefix(text, "ord_"):
-		return search{"public_id = @text", text}
+		return search{condition: "public_id = @text", value: text}
 	}
-	return search{nameBegins, text}
+	return search{condition: nameBegins, name: text}
 }
 
-// isNameSearch reports whether a Filter with this Text compares it with buyers' names.
-func isNameSearch(text string) bool { return parseSearch(text).condition == nameBegins }
+// byName reports whether s compares the text with buyers' names, and with nothing else.
+func (s search) byName() bool { return s.name != "" && s.value == nil }
 
 // nameQuery returns the SQL for one page of a search by name, newest first.
 //

@@ -41,6 +41,7 @@ func TestList_FindsANameByItsBeginning(t *testing.T) {
 	f := newFixture(t)
 	searches := map[string][]string{
 		"Ada Lovelace": {"a", " ADA l", "ada lovelace", "ａｄａ"},
+		"Order 66 Ltd": {"Order", "order 66", "Order 66 L"},
 		"Émile":        {"éM", "e\u0301m"},
 		"Ольга":        {"оЛЬ"},
 		"Κωστας":       {"ΚΩΣ", "κωσ", "ΚΩΣΤΑΣ"},

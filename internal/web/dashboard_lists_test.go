@@ -113,6 +113,18 @@ func TestDashboardLists_SearchAndFilterOperations(t *testing.T) {
 	require.Equal(t, 1, doc.Find("tbody tr").Length())
 }
 
+func TestDashboardLists_FindAnOrderAsEmailsPrintIt(t *testing.T) {
+	t.Parallel()
+	d := newDashboard(t).withSampleData()
+	for _, text := range []string{
+		"Order 1001", " order\u00a0#1001, ", "Order " + d.order.PublicID, "Order ID:   " + d.order.PublicID,
+	} {
+		query := "q=" + url.QueryEscape(text)
+		require.Equal(t, []string{"1001"}, d.column("orders?"+query, "number"), text)
+		require.Equal(t, []once.Key{d.charge}, d.keys(query), text)
+	}
+}
+
 func TestDashboardLists_FindANameUntilItIsErased(t *testing.T) {
 	t.Parallel()
 	d := newDashboard(t).withSampleData()

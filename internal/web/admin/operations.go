@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/text/width"
-
 	"once"
 	"once/onceadmin"
 	"shop/internal/effects"
@@ -196,7 +194,7 @@ func (a *Admin) operationFilter(ctx context.Context, q query) (opstore.Filter, [
 
 // applySearch narrows f by an order number or ID, email address, request ID, key prefix or provider reference.
 func (a *Admin) applySearch(ctx context.Context, text string, f *opstore.Filter) (err error) {
-	text = strings.TrimSpace(width.Fold.String(text))
+	text = orders.NormalizeSearch(text)
 	switch number := parseOrderNumber(text); {
 	case text == "":
 	case number > 0:

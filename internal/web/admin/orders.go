@@ -24,8 +24,8 @@ func (a *Admin) readOrders(ctx context.Context, q query) (r listResult, err erro
 	if shipment.Value != "" {
 		f.Condition = payments.Unshipped
 	}
-	if strings.HasPrefix(f.Text, "req_") {
-		number, err := a.requestOrder(ctx, f.Text)
+	if text := orders.NormalizeSearch(f.Text); strings.HasPrefix(text, "req_") {
+		number, err := a.requestOrder(ctx, text)
 		if err != nil {
 			return r, err
 		}

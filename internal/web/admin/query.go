@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
-	"golang.org/x/text/width"
 
 	"once"
+	"shop/internal/orders"
 	"shop/internal/platform/apperr"
 	"shop/internal/platform/opstore"
 	"shop/internal/platform/postgres"
@@ -104,7 +104,7 @@ func orderField(q query) (views.FilterField, int64) {
 // parseOrderNumber parses "1042", "#1042" or "order 1042". It returns 0 for anything else, including numbers as
 // long as an abbreviated operation key.
 func parseOrderNumber(text string) int64 {
-	text = strings.Trim(strings.TrimPrefix(strings.ToLower(width.Fold.String(text)), "order"), "# ")
+	text = orders.NormalizeSearch(text)
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || len(text) >= 12 {
 		return 0
