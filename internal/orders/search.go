@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -11,9 +12,21 @@ import (
 	"shop/internal/platform/postgres"
 )
 
-// nameBegins matches the names that begin with @name, in any letter case. Unlike LIKE, a range gives no character a
-// special meaning, and can use the index orders_name in a generic plan. The index's migration explains fold_name.
-const nameBegins = `fold_name(name) COLLATE "C" BETWEEN fold_name(@name) AND fold_name(@name) || @last_character`
+// nameBegins returns the condition that a name begins with the SQL expression prefix, in any letter case. Unlike LIKE,
+// a range gives no character a special meaning, and can use the index orders_name in a generic plan. The index's
+// migration explains fold_name.
+func nameBegins(prefix string) string {
+	return fmt.Sprintf(`fold_name(name) COLLATE "C" BETWEEN fold_name(%s) AND fold_name(%[1]s) || @last_character`,
+		prefix)
+}
+
+// nameBeginsAnyApostrophe is nameBegins for a @name with curly apostrophes, each of which also matches a straight one.
+// The index tells the two apart, so it is read for both spellings, up to the first apostrophe. The names that it finds
+// are then compared with all of @name.
+var nameBeginsAnyApostrophe = `(
+	` + nameBegins(`split_part(@name, '’', 1) || '’'`) + `
+	OR ` + nameBegins(`split_part(@name, '’', 1) || ''''`) + `
+) AND starts_with(replace(fold_name(name), '''', '’'), fold_name(@name))`
 
 // labeledReference matches an order's number or ID with the words and punctuation that pages and emails put around it.
 var labeledReference = regexp.MustCompile(`(?i)^(?:order(?: id)?)?[ :#]*(\d+|ord_\w+)[.,]?$`)
@@ -41,15 +54,18 @@ func parseSearch(typed string) search {
 	case text == "":
 		return search{}
 	case err == nil && strings.ContainsFunc(typed, unicode.IsLetter): // "Order 66" may also begin a name
-		return search{condition: "(id = @text OR " + nameBegins + ")", value: number, name: strings.TrimSpace(typed)}
+		either := "(id = @text OR " + nameBegins("@name") + ")"
+		return search{condition: either, value: number, name: strings.TrimSpace(typed)}
 	case err == nil:
 		return search{condition: "id = @text", value: number}
 	case strings.Contains(text, "@"):
 		return search{condition: "lower(email) = lower(@text)", value: StoredEmail(text)}
 	case strings.HasPrefix(text, "ord_"):
 		return search{condition: "public_id = @text", value: text}
+	case strings.ContainsAny(text, "'’"):
+		return search{condition: nameBeginsAnyApostrophe, name: strings.ReplaceAll(text, "'", "’")}
 	}
-	return search{condition: nameBegins, name: text}
+	return search{condition: nameBegins("@name"), name: text}
 }
 
 // byName reports whether s compares the text with buyers' names, and with nothing else.
@@ -62,6 +78,7 @@ func (s search) byName() bool { return s.name != "" && s.value == nil }
 // choice for both. So the query first reads 20 pages' worth of the newest orders, and uses the index only if the
 // matches among them do not fill the page.
 func (f Filter) nameQuery(columns string) string {
+	matches := parseSearch(f.Text).condition
 	f.Text = ""
 	otherFilters, _ := f.where()
 	return `
@@ -74,13 +91,13 @@ func (f Filter) nameQuery(columns string) string {
 		), newest_matches AS (
 			SELECT id
 			FROM newest
-			WHERE ` + nameBegins + `
+			WHERE ` + matches + `
 			ORDER BY id DESC
 			LIMIT @limit
 		), indexed_matches AS (
 			SELECT id
 			FROM orders
-			WHERE ` + otherFilters + ` AND ` + nameBegins + postgres.NewestFirst("id", true) + `
+			WHERE ` + otherFilters + ` AND ` + matches + postgres.NewestFirst("id", true) + `
 			LIMIT @limit
 		)
 		SELECT ` + columns + `

@@ -40,15 +40,18 @@ func TestList_FindsANameByItsBeginning(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	searches := map[string][]string{
-		"Ada Lovelace": {"a", " ADA l", "ada lovelace", "ａｄａ"},
-		"Order 66 Ltd": {"Order", "order 66", "Order 66 L"},
-		"Émile":        {"éM", "e\u0301m"},
-		"Ольга":        {"оЛЬ"},
-		"Κωστας":       {"ΚΩΣ", "κωσ", "ΚΩΣΤΑΣ"},
-		"Strauß":       {"STRAUSS", "STRAUẞ"},
-		"İpek Işık":    {"ipek ışık", "İPEK IŞIK"},
-		"山𠮷":           {"山"},
-		`%_\ Ltd`:      {"%", `%_\`},
+		"Ada Lovelace":  {"a", " ADA l", "ada lovelace", "ａｄａ"},
+		"Order 66 Ltd":  {"Order", "order 66", "Order 66 L"},
+		"Sean O’Brien":  {"Sean O'Brien", "sean o’b"},
+		"Sean O'Casey":  {"Sean O’Casey", "sean o'c"},
+		"D'Arcy O’Neil": {"d'arcy o'n", "d’arcy o’n", "D'Arcy O’Neil", "d’"},
+		"Émile":         {"éM", "e\u0301m"},
+		"Ольга":         {"оЛЬ"},
+		"Κωστας":        {"ΚΩΣ", "κωσ", "ΚΩΣΤΑΣ"},
+		"Strauß":        {"STRAUSS", "STRAUẞ"},
+		"İpek Işık":     {"ipek ışık", "İPEK IŞIK"},
+		"山𠮷":            {"山"},
+		`%_\ Ltd`:       {"%", `%_\`},
 	}
 	for name := range searches {
 		f.insertNamed(name)

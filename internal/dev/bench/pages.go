@@ -26,7 +26,8 @@ var queries = map[string]string{
 	"orders": `
 		state=paid state=payment_failed state=expired state=needs_review
 		q={order} q={email} q={ord_} q=missing@example.com after={middle} state=paid&after={middle}
-		q={name} q=b q=buyer+1 q=buyer+12 q=nobody q=b&after={middle} q=b&state=payment_failed`,
+		q={name} q=b q=buyer+1 q=buyer+12 q=nobody q=b&after={middle} q=b&state=payment_failed
+		q=order+{order} q=b%27uyer`,
 	"payments": "state=captured state=authorized order={order} after={middle}",
 	"refunds":  "state=requested state=failed order={order}",
 	"receipts": "kind=refund kind=reminder order={order} after={middle}",
