@@ -21,7 +21,7 @@ type OrderView struct {
 	Actions   []ActionForm
 	Erase     ActionForm
 	Items     []Item
-	Address   string
+	Address   []string // lines
 	Waterfall Waterfall
 	Records   []Section
 	Timeline  []TimelineEntry
@@ -34,7 +34,7 @@ type OrderFacts struct {
 	Customer   string
 	Badges     []Cell // the order's present state
 	Items      []Item
-	Address    string
+	Address    []string // lines
 	Refunds    []Refund
 	Original   OperationRow // the email that is resent
 	Recipient  string       // the order's current email address

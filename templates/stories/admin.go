@@ -152,7 +152,7 @@ func operationStories() []Story {
 
 	order := admin.OrderView{
 		Shell: adminShell, Now: storyNow, Title: "Order 1042", Customer: hostileText, ID: "ord_1", PlacedAt: storyNow,
-		Email: "ada@example.com", Badges: sampleFacts.Badges, Items: sampleFacts.Items, Address: hostileText,
+		Email: "ada@example.com", Badges: sampleFacts.Badges, Items: sampleFacts.Items, Address: []string{hostileText},
 		Stats:  []admin.Stat{{Label: "Shipment", Text: "Shipped", Time: storyNow}},
 		Tasks:  []admin.Task{{Title: "Refund: 1 operation is stuck", Advice: "Fix the API key.", URL: "#operations"}},
 		CanAct: true, Actions: []admin.ActionForm{refundForm, unavailableForm},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"once"
 	"shop/internal/backoffice/actions"
@@ -61,8 +60,11 @@ func itemsOf(o orders.Order) (items []views.Item) {
 	return items
 }
 
-func addressOf(o orders.Order) string {
-	return cmp.Or(strings.Join(o.Address.Lines(), ", "), "No address")
+func addressOf(o orders.Order) []string {
+	if o.Address == nil {
+		return []string{"No address"}
+	}
+	return o.Address.Lines()
 }
 
 // refundRows returns the refunds of one PaymentIntent, or all of them if intentID is empty.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -209,7 +210,7 @@ func lineFields(l orders.Line) []field {
 
 func shippingFields(o orders.Order) []field {
 	return []field{
-		data("address", addressOf(o)), data("state", cmp.Or(o.Shipment.State, "unshipped")),
+		data("address", strings.Join(addressOf(o), ", ")), data("state", cmp.Or(o.Shipment.State, "unshipped")),
 		data("tracking", o.Shipment.Tracking.String()), data("shipped_at", o.Shipment.ShippedAt),
 	}
 }

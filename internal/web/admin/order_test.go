@@ -250,3 +250,16 @@ func TestAdvice_FinishesAnAbandonThatWasDeniedAPermission(t *testing.T) {
 	ada.post(operationPage(refund)+"/actions/check_status", newForm()).want(303)
 	require.Equal(t, once.Canceled, f.Run(refund).Outcome)
 }
+
+func TestShippingAddress_IsInLinesExceptInJSON(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	ada, order := f.newUser("ada", auth.Operator), f.Paid()
+	f.Exec(`UPDATE orders SET shipping_address = '{"line1": "1 Quay St", "city": "Galway", "country": "IE"}'`)
+	page := ada.get(orderPage(order))
+	for _, page := range []response{page, ada.get(page.href("a[href$='/ship']"))} {
+		require.Equal(t, []string{"1 Quay St", "Galway", "Ireland"}, page.texts("#shipping br + bdi"))
+	}
+	require.Subset(t, ada.json(orderPage(order))["shipping"].([]any)[0],
+		map[string]any{"address": "1 Quay St, Galway, Ireland"})
+}
