@@ -206,15 +206,11 @@ func (a *Admin) performAction(
 // is not taken from the payment, because an operator could read it as the amount that is due.
 func parseAmount(text, currency string) (int64, error) {
 	amount, err := money.Parse(text, currency)
-	if err == nil {
-		return amount.Amount, nil
+	if err != nil {
+		example := money.Money{Amount: 1230, Currency: currency}.Decimal()
+		return 0, apperr.InvalidField("amount", "Enter the amount in the format %s, with no currency symbol.", example)
 	}
-	format := "a whole number"
-	if decimals, _ := money.Exponent(currency); decimals > 0 {
-		format += fmt.Sprintf(" or with %d decimal places", decimals)
-	}
-	return 0, apperr.InvalidField("amount", "Enter the amount as %s, such as %s, without symbols or commas.",
-		format, money.Money{Amount: 1230, Currency: currency}.Decimal())
+	return amount.Amount, nil
 }
 
 // actionForms returns the actions to list on an operation's page.

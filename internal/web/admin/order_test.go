@@ -97,7 +97,7 @@ func TestRefundForm_TrimsTheAmountAndStatesItsFormat(t *testing.T) {
 	f := newFixture(t)
 	ada, path := f.newUser("ada", auth.Operator), refundURL(f.Paid())
 	for _, amount := range []string{"", " ", "7.5", "7,50", "7 50", "$7.50", "-7.50"} {
-		page := ada.post(path, newForm("amount", amount)).want(422, "2 decimal places, such as 12.30")
+		page := ada.post(path, newForm("amount", amount)).want(422, "in the format 12.30")
 		require.Equal(t, amount, page.value("#amount"))
 	}
 	ada.post(path, newForm("amount", " 0 ")).want(422, "greater than 0")
