@@ -83,7 +83,7 @@ func (o overviewData) countedTasks() (tasks []views.Task) {
 		"Compare the payment in Stripe with its order. Correct it there, or mark it as settled.",
 		o.link("/admin/payments/reviews", "#reviews"))
 	add(e.Orphans, "payment has", "payments have", "no order",
-		"Find out who paid. Return the payment, or mark it as settled if they have the goods. "+
+		"Find out who paid. Return the payment, or mark it as settled if they already have the goods or money. "+
 			payments.RepaymentAdvice+" "+adviceOrphanChargeback,
 		o.link("/admin/payments/orphans", "#orphans"))
 	add(e.PendingRefunds-e.PendingOrphans, "refund has", "refunds have", "been pending for over a week",

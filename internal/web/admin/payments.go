@@ -268,7 +268,7 @@ func (a *Admin) orphansList() listing {
 	return listing{
 		path: "payments/orphans", title: "Orphan payments", read: a.readOrphans,
 		lead: "Payments in Stripe that match no order. Unless its order will be sent again, return a payment, " +
-			"or mark it as settled if the customer has the goods, or before you repay them. " + adviceOrphanChargeback,
+			"or mark it as settled if the customer already has the goods or money. " + adviceOrphanChargeback,
 	}
 }
 
